@@ -2,7 +2,7 @@
  * Keeps the callers of one client in a line in the order of their calls. Their creates travel together, so a later one
  * gets ahead whenever an earlier one is refused, lost or deleted. The later one then gives its znode up and joins again.
  *
- * What must always hold: a caller is placed only when it stands behind a placed predecessor in each of its lines. It is
+ * What must always hold: a caller is placed only when it stands behind a placed earlier caller in each of its lines. It is
  * granted nothing before that, and only a fault takes its place away. The earliest caller never makes way, so all get theirs.
  */
 import type { OwnedZnode } from './owned-znode.ts';
@@ -18,7 +18,7 @@ const JOINING: Phase = { kind: 'joining' };
 /** The callers of one line. */
 export class CallOrder {
   last: Caller | undefined;
-  /** The znodes of the callers that wait for their predecessor's place. */
+  /** The znodes of the callers that wait for the previous caller's place. */
   unplaced: Map<Caller, OwnedZnode> | undefined;
 
   /** The znodes of later callers that stand in front of this placed one. They are about to be given up. */
@@ -39,7 +39,7 @@ export class Caller {
   #earlier: Caller | undefined;
   #later: Caller | undefined;
   #phase = ABSENT;
-  /** Whether it has been told to wait for its predecessor. */
+  /** Whether it has been told to wait for the previous caller. */
   #isHeldUp = false;
   #placedListeners: (() => void)[] | undefined;
 
@@ -52,7 +52,7 @@ export class Caller {
     order.last = this;
   }
 
-  /** Whether its create would follow that of its predecessor. */
+  /** Whether its create would follow that of the previous caller. */
   mayJoin(): boolean {
     this.#isHeldUp = Caller.#isAbsent(this.#earlier);
     return !this.#isHeldUp;
@@ -66,7 +66,7 @@ export class Caller {
     this.#enter(ABSENT);
   }
 
-  /** Compares its znode with that of its predecessor. `unknown`: that one is not placed yet. */
+  /** Compares its znode with that of the previous caller. `unknown`: that one is not placed yet. */
   compare(znode: OwnedZnode): 'behind' | 'ahead' | 'unknown' {
     const earlier = this.#earlier;
     const theirs = earlier === undefined ? undefined : earlier.#phase;

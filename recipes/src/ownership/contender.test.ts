@@ -172,7 +172,7 @@ describe('Contender', () => {
     expect(servers.znodes.size).toBe(2);
   });
 
-  it('checks the line while its nearest blocker holds, so that the release grants without a request', async () => {
+  it('checks the line while its nearest predecessor holds, so that the release grants without a request', async () => {
     const all: ReturnType<typeof contend>[] = await line(new FakeServers(), 5);
     const last = all.at(-1);
     for (const one of all.slice(0, -2)) {

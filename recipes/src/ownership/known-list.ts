@@ -54,14 +54,14 @@ export class KnownList {
   }
 
   /** Up to `max` contenders that block a listed one, nearest first. Readers don't block readers. */
-  blockersOf({ name, lineName }: Named, max: number): string[] {
-    const blockers: string[] = [];
-    for (let place = this.#places.get(name) ?? 0; blockers.length < max; ) {
+  predecessorsOf({ name, lineName }: Named, max: number): string[] {
+    const predecessors: string[] = [];
+    for (let place = this.#places.get(name) ?? 0; predecessors.length < max; ) {
       place = lineName === '__READ__' ? (this.#beforeReader[place] ?? -1) : place - 1;
       if (place < this.#front) break;
       const other = this.names[place];
-      if (other !== undefined && !this.#isGone[place]) blockers.push(other);
+      if (other !== undefined && !this.#isGone[place]) predecessors.push(other);
     }
-    return blockers;
+    return predecessors;
   }
 }

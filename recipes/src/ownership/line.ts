@@ -2,7 +2,7 @@
  * What one client knows of the contenders on a path. Its waiters share this, so a long line is listed only once.
  *
  * What must always hold:
- * - A list that shows a contender also shows all its possible blockers, and is sufficient while that contender exists.
+ * - A list that shows a contender also shows all its possible predecessors, and is sufficient while that contender exists.
  *   It says nothing about a contender that it does not show.
  * - The exception is a downgrade: a reader appears with the writer's number (CURATOR-621). So the line is listed again
  *   when a writer leaves, unless it is known not to have downgraded.
@@ -27,8 +27,8 @@ import type { SiblingWatch } from './sibling-watch.ts';
 /** A waiter's place in the line. */
 export interface Place {
   /** The contenders to wait for, nearest first; none if it is our turn. Undefined if our znode is not in the line. */
-  blockers(signal: AbortSignal): Promise<readonly string[] | undefined>;
-  /** The server has said that a blocker is gone, or it is a neighbour that was given up. */
+  predecessors(signal: AbortSignal): Promise<readonly string[] | undefined>;
+  /** The server has said that a predecessor is gone, or it is a neighbour that was given up. */
   noteGone(name: string): void;
   /** It waits no longer. */
   leave(outcome: { readonly isGranted: boolean }): void;
@@ -39,9 +39,9 @@ interface Waiter extends Named {
   /** Present if it hands over. See {@link Line.neighbour}. */
   readonly znode: OwnedZnode | undefined;
   isWaiting: boolean;
-  /** A blocker that is known without a list. While it exists, the waiter needs none. */
+  /** A predecessor that is known without a list. While it exists, the waiter needs none. */
   follows: string | undefined;
-  /** The blockers that it watches, nearest first. */
+  /** The predecessors that it watches, nearest first. */
   watched: readonly string[];
   /** The farthest of them has gone, and was another client's. So all before it may be gone too. */
   isNearFront: boolean;
@@ -147,8 +147,8 @@ export class Line {
     this.#waiting.push(waiter);
     this.#ours.set(name, waiter);
     return {
-      blockers: (signal) => this.#blockersOf(waiter, signal),
-      noteGone: (gone) => this.#noteBlockerGone(waiter, gone),
+      predecessors: (signal) => this.#predecessorsOf(waiter, signal),
+      noteGone: (gone) => this.#notePredecessorGone(waiter, gone),
       leave: ({ isGranted }) => this.#part(waiter, isGranted),
     };
   }
@@ -209,7 +209,7 @@ export class Line {
     for (const { name, isWaiting } of this.#ours.values()) if (!isWaiting && isDropped(name)) this.#ours.delete(name);
   }
 
-  async #blockersOf(waiter: Waiter, signal: AbortSignal): Promise<readonly string[] | undefined> {
+  async #predecessorsOf(waiter: Waiter, signal: AbortSignal): Promise<readonly string[] | undefined> {
     if (waiter.follows !== undefined) return [waiter.follows];
     while (waiter.isNearFront) await this.#checkUnwatched(waiter, signal);
     let list = this.#list;
@@ -218,18 +218,18 @@ export class Line {
     if (!list?.has(waiter.name)) list = await unlessAborted(this.#listing ?? this.list(), signal);
     if (!list.has(waiter.name)) return undefined;
     waiter.naming.warnings.checkList(list);
-    waiter.watched = list.blockersOf(waiter, WATCHED_MAX);
+    waiter.watched = list.predecessorsOf(waiter, WATCHED_MAX);
     return waiter.watched;
   }
 
-  /** Checks whether the blockers that a waiter does not watch still exist: by name or by a new list, whichever is shorter. */
+  /** Checks whether the predecessors that a waiter does not watch still exist: by name or by a new list, whichever is shorter. */
   async #checkUnwatched(waiter: Waiter, signal: AbortSignal): Promise<void> {
     waiter.isNearFront = false;
     const list = this.#list;
     if (!list?.has(waiter.name)) return;
     const worthAList = Math.ceil(list.names.length / NAMES_FOR_A_REQUEST);
     const max = Math.min(worthAList, this.#isShared ? CHECKED_NAMES_MAX : CHECKED_NAMES_ALONE_MAX);
-    const unwatched = list.blockersOf(waiter, max + WATCHED_MAX).filter((name) => !waiter.watched.includes(name));
+    const unwatched = list.predecessorsOf(waiter, max + WATCHED_MAX).filter((name) => !waiter.watched.includes(name));
     if (unwatched.length === 0) return;
     if (unwatched.length >= max) return this.#forget();
     const paths = unwatched.map((name) => joinPath(this.#path, name));
@@ -237,7 +237,7 @@ export class Line {
     for (const [index, name] of unwatched.entries()) if (gone[index]) this.#noteGone(name);
   }
 
-  #noteBlockerGone(waiter: Waiter, name: string): void {
+  #notePredecessorGone(waiter: Waiter, name: string): void {
     const isFarthest = name === (waiter.follows ?? waiter.watched.at(-1));
     if (isFarthest && !this.#ours.has(name)) waiter.isNearFront = true;
     if (name === waiter.follows) waiter.follows = undefined;
@@ -257,7 +257,7 @@ export class Line {
     if (this.#ours.size > 2 * this.#waiting.length + FORMER_WAITERS_MAX) this.#dropFormerWaiters(() => true);
     if (!isGranted) return;
     this.#list?.noteGranted(waiter);
-    // List now, so that our next waiter knows its blockers before its turn.
+    // List now, so that our next waiter knows its predecessors before its turn.
     const next = this.#waiting[0];
     if (next !== undefined && !this.#list?.has(next.name) && this.#listing === undefined) void this.list();
   }

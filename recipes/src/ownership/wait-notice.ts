@@ -53,7 +53,7 @@ export class WaitNotice {
       linesInMinute: 0,
     }));
     const { paths } = noticed;
-    // Without a connection, the blocker may be long gone. The waiter checks again when the connection is back.
+    // Without a connection, the predecessor may be long gone. The waiter checks again when the connection is back.
     if (paths.has(path) || !client.connected) return;
     if (now >= noticed.minuteEnd) [noticed.minuteEnd, noticed.linesInMinute] = [now + 60_000, 0];
     if (++noticed.linesInMinute > LINES_A_MINUTE_MAX) return;

@@ -47,7 +47,7 @@ export class KeyOwner {
     const options = {
       lineName: '__WRIT__',
       neverDowngrades: true,
-      usesEntrance: true,
+      isBatched: true,
       creator: 'shards',
       id,
       data: id,

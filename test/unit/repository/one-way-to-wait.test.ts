@@ -22,7 +22,7 @@ const EXCEPTIONS: Record<string, string> = {
   'jobs/worker/running-job.ts': 'the time limit of a job',
   'schedule/attempt.ts': 'the time limit of a tick',
   'ownership/wait-notice.ts': 'a delayed log line',
-  'ownership/newness.ts': 'a delayed watch',
+  'ownership/deferred-watch.ts': 'a delayed watch',
   'ownership/lease-watch.ts': 'a deadline that must fire without a turn of a loop',
   'queue/item-queue.ts': 'limits the closing of consumers',
   'queue/simple-queue.ts': 'a call that has given up still waits for its deletion',

@@ -1,14 +1,14 @@
-/** A contender in one line, from the start of an acquire: its znode, its place, and its watches on its blockers. */
+/** A contender in one line, from the start of an acquire: its znode, its place, and its watches on its predecessors. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { BlockerWatch } from './blocker-watch.ts';
 import { Caller } from './call-order.ts';
-import type { Joined } from './entrance.ts';
 import { Line, type Place } from './line.ts';
+import type { Joined } from './lock-batcher.ts';
 import type { Naming } from './naming.ts';
 import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
+import { PredecessorWatch } from './predecessor-watch.ts';
 import { SiblingWatch } from './sibling-watch.ts';
 
-interface StandingParts {
+interface LockNodeParts {
   readonly client: CuratorFramework;
   readonly path: string;
   readonly naming: Naming;
@@ -23,7 +23,7 @@ interface StandingParts {
 
 const NONE: readonly string[] = [];
 
-export class Standing {
+export class LockNode {
   readonly path: string;
   readonly naming: Naming;
   readonly line: Line;
@@ -35,17 +35,17 @@ export class Standing {
   #znode: OwnedZnode | undefined;
   /** Present while our znode waits. */
   #place: Place | undefined;
-  /** Whether our waiting znode is known to have no blocker. */
+  /** Whether our waiting znode is known to have no predecessor. */
   #isFirst = false;
-  /** Present from the first blocker that is watched until the end of the wait. */
-  #blockers: BlockerWatch | undefined;
+  /** Present from the first predecessor that is watched until the end of the wait. */
+  #predecessors: PredecessorWatch | undefined;
   /** The znodes of later callers that were in front of ours, by name. None of them was ever granted. */
   #overtakers: Map<string, OwnedZnode> | undefined;
   /** Present while it waits for a neighbour or an overtaker. */
   #stopListening: (() => void) | undefined;
 
   /** Call {@link endCall} and `line.exit` at the end of the acquire. */
-  constructor({ client, path, naming, znode, keepsCallOrder, handsOver, wake }: StandingParts) {
+  constructor({ client, path, naming, znode, keepsCallOrder, handsOver, wake }: LockNodeParts) {
     this.#client = client;
     this.path = path;
     this.naming = naming;
@@ -91,16 +91,16 @@ export class Standing {
    * Places a contender in all its lines, or in none. `lost`: a znode is of an earlier session, or in front of an earlier
    * caller's. `unknown`: it must wait for another caller of this client to find its place.
    */
-  static takePlaces(standings: readonly Standing[], mayWait: boolean): 'taken' | 'unknown' | 'lost' {
+  static takePlaces(nodes: readonly LockNode[], mayWait: boolean): 'taken' | 'unknown' | 'lost' {
     let isBehind = true;
-    for (const standing of standings) {
-      const znode = standing.#znode;
-      const order = znode?.isOfThisSession ? (standing.#caller?.compare(znode) ?? 'behind') : undefined;
+    for (const node of nodes) {
+      const znode = node.#znode;
+      const order = znode?.isOfThisSession ? (node.#caller?.compare(znode) ?? 'behind') : undefined;
       if (order === undefined || order === 'ahead') return 'lost';
       isBehind &&= order === 'behind';
     }
     let isTaken = true;
-    for (const standing of standings) if (!standing.#takePlace(isBehind, mayWait)) isTaken = false;
+    for (const node of nodes) if (!node.#takePlace(isBehind, mayWait)) isTaken = false;
     return isTaken ? 'taken' : 'unknown';
   }
 
@@ -138,31 +138,31 @@ export class Standing {
   }
 
   /** The contenders to wait for, nearest first; none if it is our turn. Undefined if our znode is not in the line. */
-  async blockers(signal: AbortSignal): Promise<readonly string[] | undefined> {
+  async predecessors(signal: AbortSignal): Promise<readonly string[] | undefined> {
     for (let place = this.#place; place !== undefined && place === this.#place; ) {
-      const blockers = await place.blockers(signal);
-      const givenUp = blockers?.filter((name) => this.#isGivenUp(name)) ?? NONE;
+      const predecessors = await place.predecessors(signal);
+      const givenUp = predecessors?.filter((name) => this.#isGivenUp(name)) ?? NONE;
       for (const name of givenUp) place.noteGone(name);
       if (givenUp.length > 0) continue;
-      this.#isFirst = blockers?.length === 0 && place === this.#place;
-      return blockers;
+      this.#isFirst = predecessors?.length === 0 && place === this.#place;
+      return predecessors;
     }
     return undefined;
   }
 
-  /** Makes sure that the end of a blocker wakes us. False if our znode is gone. */
-  async watch(blockers: readonly string[], signal: AbortSignal): Promise<boolean> {
+  /** Makes sure that the end of a predecessor wakes us. False if our znode is gone. */
+  async watch(predecessors: readonly string[], signal: AbortSignal): Promise<boolean> {
     const znode = this.#znode;
-    const neighbour = this.line.neighbour(blockers[0] ?? '');
+    const neighbour = this.line.neighbour(predecessors[0] ?? '');
     if (znode === undefined) return false;
     this.#listenTo(neighbour);
     // While our znode is new, nobody needs the server. It wakes us when it no longer is.
     if (neighbour !== undefined && this.#handsOver && znode.isConfirmed && !znode.isWatched) return true;
-    this.#blockers ??= new BlockerWatch(this.#client, this.path, this.naming.warnings, (gone) => {
+    this.#predecessors ??= new PredecessorWatch(this.#client, this.path, this.naming.warnings, (gone) => {
       if (gone !== undefined) this.#place?.noteGone(gone);
       this.#wake();
     });
-    const [isThere] = await Promise.all([znode.confirm({ signal }), this.#blockers.watch(blockers, signal)]);
+    const [isThere] = await Promise.all([znode.confirm({ signal }), this.#predecessors.watch(predecessors, signal)]);
     return isThere;
   }
 
@@ -177,10 +177,10 @@ export class Standing {
 
   stopWaiting(outcome: { readonly isGranted: boolean }): void {
     this.#place?.leave(outcome);
-    this.#blockers?.stop();
+    this.#predecessors?.stop();
     this.#listenTo(undefined);
     this.#place = undefined;
-    this.#blockers = undefined;
+    this.#predecessors = undefined;
     this.#isFirst = false;
   }
 

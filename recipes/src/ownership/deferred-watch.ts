@@ -13,7 +13,7 @@ const NEW_MS = 20;
 /** The new znodes of one client. They share a timer, which exists only while there is one. */
 export class NewZnodes {
   readonly client: CuratorFramework;
-  readonly #all = new ChurnMap<Newness, true>();
+  readonly #all = new ChurnMap<DeferredWatch, true>();
   /** Present while there are any. */
   #ends: { readonly timer: Timer; readonly stopWatching: () => void } | undefined;
 
@@ -21,8 +21,8 @@ export class NewZnodes {
     this.client = client;
   }
 
-  add(newness: Newness): void {
-    this.#all.set(newness, true);
+  add(deferred: DeferredWatch): void {
+    this.#all.set(deferred, true);
     this.#ends ??= {
       timer: startOwnTimer(this.client.clock, NEW_MS, this.#endAll),
       // This also keeps the lease's timer, which each of many short holds would otherwise start and stop.
@@ -30,12 +30,12 @@ export class NewZnodes {
     };
   }
 
-  has(newness: Newness): boolean {
-    return this.#all.has(newness);
+  has(deferred: DeferredWatch): boolean {
+    return this.#all.has(deferred);
   }
 
-  delete(newness: Newness): void {
-    this.#all.delete(newness);
+  delete(deferred: DeferredWatch): void {
+    this.#all.delete(deferred);
     if (this.#all.size === 0) this.#stop();
   }
 
@@ -49,11 +49,11 @@ export class NewZnodes {
     const ended = [...this.#all.keys()];
     this.#all.clear();
     this.#stop();
-    for (const newness of ended) newness.tellEnd();
+    for (const deferred of ended) deferred.tellEnd();
   };
 }
 
-export class Newness implements Cover {
+export class DeferredWatch implements Cover {
   onChange: (() => void) | undefined;
   readonly #all: NewZnodes;
   readonly #onEnd: () => void;

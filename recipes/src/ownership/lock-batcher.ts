@@ -22,11 +22,11 @@ import {
 import { type BatchLimits, toBatches } from '../requests/batches.ts';
 import { mayReadTogether, tryReadTogether } from '../requests/reader.ts';
 import { TurnBatches } from '../waiting/turn-batches.ts';
+import { DeferredWatch, NewZnodes } from './deferred-watch.ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
 import { type KnownFolder, KnownFolders } from './known-folders.ts';
 import type { Line } from './line.ts';
 import type { Naming } from './naming.ts';
-import { Newness, NewZnodes } from './newness.ts';
 import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
 
 /** A contender that joins one line or several. */
@@ -69,9 +69,9 @@ const TRANSACTION_BYTES_MAX = 14 * 1024;
 const ZNODE_BYTES = 200;
 const FUTILE_ATTEMPTS_MAX = 10;
 
-const entrances = new WeakMap<CuratorFramework, Entrance>();
+const batchers = new WeakMap<CuratorFramework, LockBatcher>();
 
-export class Entrance {
+export class LockBatcher {
   readonly #client: CuratorFramework;
   readonly #together: Together;
   readonly #folders = new KnownFolders();
@@ -88,10 +88,10 @@ export class Entrance {
   }
 
   /** Undefined for a client of an earlier version, in another copy of the package. */
-  static of(client: CuratorFramework): Entrance | undefined {
-    const known = entrances.get(client);
+  static of(client: CuratorFramework): LockBatcher | undefined {
+    const known = batchers.get(client);
     const together = known ? undefined : bookkeeping(client)[TOGETHER];
-    return together ? getOrCreate(entrances, client, () => new Entrance(client, together)) : known;
+    return together ? getOrCreate(batchers, client, () => new LockBatcher(client, together)) : known;
   }
 
   /** One attempt, in the order of `lines`. If it rejects, no znode stays behind. A sent request outlasts the signal. */
@@ -104,8 +104,8 @@ export class Entrance {
 
   /** Sends what waits for the end of the turn, so that the client's next request comes after it. */
   static flush(client: CuratorFramework): void {
-    const entrance = entrances.get(client);
-    if (entrance !== undefined) entrance.#flush();
+    const batcher = batchers.get(client);
+    if (batcher !== undefined) batcher.#flush();
   }
 
   #flush(): void {
@@ -175,8 +175,8 @@ export class Entrance {
       const toJoined = ({ known, makesFolder }: Child): Joined => {
         const created = { path: paths[index++] ?? '', stat };
         const remove = (path: string) => this.#leave(path, known);
-        const newness = new Newness(this.#newZnodes, stateChanges, wake);
-        const znode = new OwnedZnode(this.#client, created, { id, onData, remove }, newness);
+        const deferred = new DeferredWatch(this.#newZnodes, stateChanges, wake);
+        const znode = new OwnedZnode(this.#client, created, { id, onData, remove }, deferred);
         return { znode, isAlone: makesFolder || (onlyChildren?.has(znode.name) ?? false) };
       };
       resolve(children.slice(index, index + lines.length).map(toJoined));

@@ -8,17 +8,17 @@ import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import type { ContenderWarnings } from './contender-warnings.ts';
 import { WaitNotice } from './wait-notice.ts';
 
-export class BlockerWatch {
+export class PredecessorWatch {
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #warnings: ContenderWarnings;
   readonly #onChange: (gone: string | undefined) => void;
   readonly #watches: OneShotWatches;
   readonly #notice: WaitNotice;
-  /** For each watched blocker, its description for the log. */
+  /** For each watched predecessor, its description for the log. */
   readonly #descriptions = new Map<string, () => string>();
 
-  /** @param onChange called when a watch is used up, with the blocker's name if it is gone */
+  /** @param onChange called when a watch is used up, with the predecessor's name if it is gone */
   constructor(
     client: CuratorFramework,
     path: string,
@@ -53,7 +53,7 @@ export class BlockerWatch {
     if (this.#watches.has(path)) return;
     try {
       const { data, stat } = await this.#watches.read(path, (watcher) =>
-        // The blocker's client may use another compression setting.
+        // The predecessor's client may use another compression setting.
         this.#client.getData(path, { watcher, signal, decompressed: false }),
       );
       this.#descriptions.set(name, () => describeContender(toContender(path, data, stat)));
