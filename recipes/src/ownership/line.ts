@@ -2,7 +2,7 @@
  * What one client knows of the contenders on a path. Its waiters share this, so a long line is listed only once.
  *
  * What must always hold:
- * - A list that shows a contender also shows all its possible predecessors, and is sufficient while that contender exists.
+ * - A list that shows a contender shows all its possible predecessors, and is sufficient while that contender exists.
  *   It says nothing about a contender that it does not show.
  * - The exception is a downgrade: a reader appears with the writer's number (CURATOR-621). So the line is listed again
  *   when a writer leaves, unless it is known not to have downgraded.
@@ -222,7 +222,7 @@ export class Line {
     return waiter.watched;
   }
 
-  /** Checks whether the predecessors that a waiter does not watch still exist: by name or by a new list, whichever is shorter. */
+  /** Checks whether a waiter's unwatched predecessors still exist: by name or by a new list, whichever is shorter. */
   async #checkUnwatched(waiter: Waiter, signal: AbortSignal): Promise<void> {
     waiter.isNearFront = false;
     const list = this.#list;

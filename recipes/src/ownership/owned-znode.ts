@@ -4,7 +4,7 @@
  * What must always hold:
  * - A grant needs a reply in the znode's own session that shows the znode (CURATOR-604, 620, 653, 696).
  * - A held znode is watched, or its watch is requested, so a deletion by another client ends the ownership. A child
- *   watch on its parent will do, until that fires. A znode may also go without for its first moments (`deferred-watch.ts`).
+ *   watch on its parent will do, until that fires. A new znode may also go without for a moment (`deferred-watch.ts`).
  * - An abandoned znode grants nothing, even while its deletion is pending (CURATOR-678). Its name is unique, so a late
  *   deletion cannot hit another client's znode.
  */

@@ -1,0 +1,162 @@
+/**
+ * The znodes of one contender, one for each name of its list. They hide lists, call order and batching from
+ * `contender.ts`.
+ *
+ * What must always hold:
+ * - Either all lines have a znode, or none. They are made in one transaction, so a contender waits only for older ones,
+ *   and no cycle of waits arises.
+ * - The last check and the grant share one tick.
+ */
+import { type CuratorFramework, hasCode, InvalidArgumentError } from 'zookeeper-client-ts';
+import { CLEAN_UP, type NewChild } from 'zookeeper-client-ts/internal';
+import { unlessAborted } from '../waiting/pause.ts';
+import { AGAIN, done, type Next, PAUSE, SLEEP } from '../waiting/recipe-loop.ts';
+import { turnToStart } from '../waiting/starts.ts';
+import { LockBatcher } from './lock-batcher.ts';
+import { LockNode } from './lock-node.ts';
+import { type Naming, type NamingOptions, namingOf } from './naming.ts';
+import type { OwnedZnode, OwnedZnodeOptions } from './owned-znode.ts';
+import type { Ownership } from './ownership.ts';
+
+export interface LockNodesOptions
+  extends NamingOptions,
+    Pick<OwnedZnodeOptions, 'id' | 'onData'>,
+    Pick<NewChild, 'creator'> {
+  /** For many paths that come and go: it joins and leaves through the {@link LockBatcher}. Not with `plainName`. */
+  readonly isBatched?: boolean | undefined;
+  /**
+   * This client's next contender follows it without waiting for the server. The recipe promises that its handles never
+   * downgrade or make a `transaction`: a resent one could still find the znode that was given up.
+   */
+  readonly handsOver?: boolean | undefined;
+}
+
+export interface Call {
+  readonly signal: AbortSignal;
+  /** Whether it waits for other contenders. It always waits for a server. */
+  readonly mayWait: boolean;
+}
+
+/** The contenders that block one of our znodes, nearest first. */
+interface Predecessors {
+  readonly node: LockNode;
+  readonly names: readonly string[];
+}
+
+export class LockNodes {
+  readonly #client: CuratorFramework;
+  readonly #options: LockNodesOptions;
+  readonly #lines: readonly { readonly path: string; readonly naming: Naming }[];
+  readonly #wake: () => void;
+  readonly #send: (signal: AbortSignal) => Promise<void> | undefined;
+  /** Those of the latest call. */
+  #nodes: readonly LockNode[] = [];
+
+  /** @param wake called when the contender should look again */
+  constructor(client: CuratorFramework, paths: readonly string[], options: LockNodesOptions, wake: () => void) {
+    const batcher = options.isBatched ? LockBatcher.of(client) : undefined;
+    if (paths.length > 1 && batcher === undefined) {
+      throw new InvalidArgumentError('client', 'it is of an earlier version, which locks no list of names: upgrade it');
+    }
+    this.#client = client;
+    this.#options = options;
+    this.#lines = paths.map((path) => ({ path, naming: namingOf(client, path, options) }));
+    this.#wake = wake;
+    this.#send = batcher ? (signal) => this.#sendBatched(batcher, signal) : (signal) => this.#sendAlone(signal);
+  }
+
+  /** That of the first line. */
+  get znode(): OwnedZnode | undefined {
+    return this.#nodes[0]?.znode;
+  }
+
+  /** Begins a call. Its caller ends it: see the constructor of {@link LockNode}. */
+  enterLines({ keepsCallOrder }: { readonly keepsCallOrder: boolean }): readonly LockNode[] {
+    const [client, earlier, wake, handsOver] = [this.#client, this.#nodes, this.#wake, !!this.#options.handsOver];
+    this.#nodes = this.#lines.map(
+      ({ path, naming }, index) =>
+        new LockNode({ client, path, naming, znode: earlier[index]?.znode, keepsCallOrder, handsOver, wake }),
+    );
+    return this.#nodes;
+  }
+
+  /** Undefined once the znodes exist, and stand behind those of this client's earlier calls. */
+  async createInCallOrder({ signal, mayWait }: Call): Promise<Next<undefined> | undefined> {
+    if (this.znode === undefined) {
+      if (!this.#nodes.every((node) => node.mayJoin())) return SLEEP;
+      // A znode that this client has given up, and is still deleting, would pass for another contender.
+      const cleanUp = mayWait ? undefined : this.#client[CLEAN_UP];
+      if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
+      if (!(await this.#create(signal))) return PAUSE;
+    }
+    const places = LockNode.takePlaces(this.#nodes, mayWait);
+    if (places === 'lost') return this.startOver();
+    return places === 'taken' ? undefined : SLEEP;
+  }
+
+  /** Those of the first line that has any. `lost`: one of our znodes is not in its line. */
+  async findPredecessors({ signal }: Call): Promise<Predecessors | 'none' | 'lost'> {
+    for (const node of this.#nodes) {
+      if (node.isFirst) continue;
+      const names = await node.predecessors(signal);
+      if (names === undefined) return 'lost';
+      if (names.length > 0) return { node, names };
+    }
+    return 'none';
+  }
+
+  async watch({ node, names }: Predecessors, { signal }: Call): Promise<Next<never>> {
+    return (await node.watch(names, signal)) ? SLEEP : this.startOver();
+  }
+
+  async confirmAndGrant({ signal, mayWait }: Call): Promise<Next<Ownership[]>> {
+    const nodes = this.#nodes;
+    if (!nodes.every(isConfirmed)) {
+      const areThere = await Promise.all(nodes.map(({ znode }) => znode?.confirm({ signal })));
+      if (!areThere.every(Boolean)) return this.startOver();
+    }
+    // Many grants that share a reply, or need none, would not let the event loop turn.
+    if (this.#options.isBatched) await turnToStart(this.#client.clock);
+    // An earlier caller may have lost its place meanwhile.
+    if (!nodes.every(isConfirmed) || LockNode.takePlaces(nodes, mayWait) !== 'taken') return AGAIN;
+    const handles = nodes.flatMap(({ znode }) => znode?.grant() ?? []);
+    if (handles.length < nodes.length) return this.startOver();
+    return handles.every((handle) => handle.isHeld()) ? done(handles) : PAUSE;
+  }
+
+  async startOver(): Promise<Next<never>> {
+    await this.leave().catch(this.#options.report);
+    return AGAIN;
+  }
+
+  async leave(): Promise<void> {
+    await Promise.all(this.#nodes.map((node) => node.leave()));
+  }
+
+  /** False if the server is too busy. */
+  async #create(signal: AbortSignal): Promise<boolean> {
+    const nodes = this.#nodes;
+    for (const node of nodes) node.noteJoining();
+    try {
+      await this.#send(signal);
+      return true;
+    } catch (error) {
+      for (const node of nodes) node.leave();
+      if (hasCode(error, 'THROTTLED_OP')) return false;
+      throw error;
+    }
+  }
+
+  #sendAlone(signal: AbortSignal): Promise<void> | undefined {
+    LockBatcher.flush(this.#client);
+    return this.#nodes[0]?.join(this.#options, signal);
+  }
+
+  async #sendBatched(batcher: LockBatcher, signal: AbortSignal): Promise<void> {
+    const lines = this.#nodes;
+    const joined = await batcher.join({ lines, options: this.#options, signal, wake: this.#wake });
+    for (const [index, each] of joined.entries()) lines[index]?.noteJoined(each);
+  }
+}
+
+const isConfirmed = ({ znode }: LockNode): boolean => znode?.isConfirmed ?? false;
