@@ -2,8 +2,10 @@
  * Keeps the callers of one client in a line in the order of their calls. Their creates travel together, so a later one
  * gets ahead whenever an earlier one is refused, lost or deleted. The later one then gives its znode up and joins again.
  *
- * What must always hold: a caller is placed only when it stands behind a placed earlier caller in each of its lines. It is
- * granted nothing before that, and only a fault takes its place away. The earliest caller never makes way, so all get theirs.
+ * What must always hold:
+ * - A caller is placed only when it stands behind the previous caller in each of its lines, and that one is placed. It
+ *   is granted nothing before that, and only a fault takes its place away. The earliest caller never makes way.
+ * - No create follows one that may have to make way for a known loss. So a repair ends, however fast new calls come.
  */
 import type { OwnedZnode } from './owned-znode.ts';
 
@@ -18,6 +20,8 @@ const JOINING: Phase = { kind: 'joining' };
 /** The callers of one line. */
 export class CallOrder {
   last: Caller | undefined;
+  /** How often a caller has had to join again. */
+  losses = 0;
   /** The znodes of the callers that wait for the previous caller's place. */
   unplaced: Map<Caller, OwnedZnode> | undefined;
 
@@ -39,6 +43,8 @@ export class Caller {
   #earlier: Caller | undefined;
   #later: Caller | undefined;
   #phase = ABSENT;
+  /** The order's `losses` when it sent its create. */
+  #lossesAtJoin = 0;
   /** Whether it has been told to wait for the previous caller. */
   #isHeldUp = false;
   #placedListeners: (() => void)[] | undefined;
@@ -52,17 +58,20 @@ export class Caller {
     order.last = this;
   }
 
-  /** Whether its create would follow that of the previous caller. */
+  /** Whether its create would follow those of all earlier callers. */
   mayJoin(): boolean {
-    this.#isHeldUp = Caller.#isAbsent(this.#earlier);
+    const earlier = this.#earlier;
+    this.#isHeldUp = earlier !== undefined && (Caller.#isAbsent(earlier) || earlier.#mayHaveToMakeWay);
     return !this.#isHeldUp;
   }
 
   noteJoining(): void {
+    this.#lossesAtJoin = this.#order.losses;
     this.#enter(JOINING);
   }
 
   noteAbsent(): void {
+    this.#order.losses++;
     this.#enter(ABSENT);
   }
 
@@ -105,6 +114,10 @@ export class Caller {
       this.#placedListeners ??= [];
       this.#placedListeners.push(resolve);
     });
+  }
+
+  get #mayHaveToMakeWay(): boolean {
+    return this.#phase.kind !== 'placed' && this.#lossesAtJoin < this.#order.losses;
   }
 
   static #isAbsent(caller: Caller | undefined): boolean {

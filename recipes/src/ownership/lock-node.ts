@@ -60,7 +60,7 @@ export class LockNode {
     return this.#znode;
   }
 
-  /** False while an earlier caller of this client has yet to ask for its znode. */
+  /** False while an earlier caller of this client has yet to ask for its znode, or may have to ask again. */
   mayJoin(): boolean {
     return this.#caller?.mayJoin() ?? true;
   }
