@@ -7,7 +7,7 @@
  * thrown), 307 and 211 (not being in the list is a case).
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { done, type Next, RecipeLoop } from '../waiting/recipe-loop.ts';
+import { type Next, RecipeLoop } from '../waiting/recipe-loop.ts';
 import { type Call, LockNodes, type LockNodesOptions } from './lock-nodes.ts';
 import type { OwnedZnode } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
@@ -47,8 +47,8 @@ export class Contender {
     if (next !== undefined) return next;
     const predecessors = await nodes.findPredecessors(call);
     if (predecessors === 'lost') return await nodes.startOver();
-    if (predecessors !== 'none') return call.mayWait ? await nodes.watch(predecessors, call) : done(undefined);
-    return await nodes.confirmAndGrant(call);
+    if (predecessors === 'none') return await nodes.confirmAndGrant(call);
+    return call.mayWait ? await nodes.watch(predecessors, call) : nodes.refuse(predecessors);
   }
 
   /** That of the first line. */

@@ -17,6 +17,7 @@ import { LockNode } from './lock-node.ts';
 import { type Naming, type NamingOptions, namingOf } from './naming.ts';
 import type { OwnedZnode, OwnedZnodeOptions } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
+import { isTaken, noteFree, noteTaken, wasTaken } from './taken-locks.ts';
 
 export interface LockNodesOptions
   extends NamingOptions,
@@ -51,6 +52,8 @@ export class LockNodes {
   readonly #send: (signal: AbortSignal) => Promise<void> | undefined;
   /** Those of the latest call. */
   #nodes: readonly LockNode[] = [];
+  /** Whether the latest call has passed {@link #isStillTaken}. */
+  #hasLooked = false;
 
   /** @param wake called when the contender should look again */
   constructor(client: CuratorFramework, paths: readonly string[], options: LockNodesOptions, wake: () => void) {
@@ -77,16 +80,15 @@ export class LockNodes {
       ({ path, naming }, index) =>
         new LockNode({ client, path, naming, znode: earlier[index]?.znode, keepsCallOrder, handsOver, wake }),
     );
+    this.#hasLooked = false;
     return this.#nodes;
   }
 
   /** Undefined once the znodes exist, and stand behind those of this client's earlier calls. */
   async createInCallOrder({ signal, mayWait }: Call): Promise<Next<undefined> | undefined> {
     if (this.znode === undefined) {
+      if (!mayWait && (await this.#isStillTaken(signal))) return done(undefined);
       if (!this.#nodes.every((node) => node.mayJoin())) return SLEEP;
-      // A znode that this client has given up, and is still deleting, would pass for another contender.
-      const cleanUp = mayWait ? undefined : this.#client[CLEAN_UP];
-      if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
       if (!(await this.#create(signal))) return PAUSE;
     }
     const places = LockNode.takePlaces(this.#nodes, mayWait);
@@ -109,6 +111,12 @@ export class LockNodes {
     return (await node.watch(names, signal)) ? SLEEP : this.startOver();
   }
 
+  /** Ends a call that may not wait. */
+  refuse({ node }: Predecessors): Next<undefined> {
+    noteTaken(this.#client, node);
+    return done(undefined);
+  }
+
   async confirmAndGrant({ signal, mayWait }: Call): Promise<Next<Ownership[]>> {
     const nodes = this.#nodes;
     if (!nodes.every(isConfirmed)) {
@@ -121,6 +129,7 @@ export class LockNodes {
     if (!nodes.every(isConfirmed) || LockNode.takePlaces(nodes, mayWait) !== 'taken') return AGAIN;
     const handles = nodes.flatMap(({ znode }) => znode?.grant() ?? []);
     if (handles.length < nodes.length) return this.startOver();
+    if (!mayWait) for (const node of nodes) noteFree(this.#client, node);
     return handles.every((handle) => handle.isHeld()) ? done(handles) : PAUSE;
   }
 
@@ -131,6 +140,19 @@ export class LockNodes {
 
   async leave(): Promise<void> {
     await Promise.all(this.#nodes.map((node) => node.leave()));
+  }
+
+  /** Prepares a call that may not wait. See `taken-locks.ts`. */
+  async #isStillTaken(signal: AbortSignal): Promise<boolean> {
+    const client = this.#client;
+    // A znode that this client has given up, and is still deleting, would pass for another contender.
+    const cleanUp = client[CLEAN_UP];
+    if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
+    const doubted = this.#hasLooked ? [] : this.#nodes.filter((node) => wasTaken(client, node));
+    this.#hasLooked = true;
+    if (doubted.length === 0) return false;
+    LockBatcher.flush(client);
+    return (await Promise.all(doubted.map((node) => isTaken(client, node, signal)))).includes(true);
   }
 
   /** False if the server is too busy. */
