@@ -61,6 +61,9 @@ export interface KeyList {
   readonly data: Buffer;
 }
 
+/** @param name that of a key list */
+export const bytesOfList = (name: string): number => Number.parseInt(name, 10) * FINGERPRINT_BYTES;
+
 export function toKeyList(given: Iterable<number>): KeyList {
   const fingerprints = Float64Array.from(given)
     .sort()

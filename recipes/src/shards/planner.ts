@@ -11,8 +11,9 @@ import { type CuratorFramework, hasCode, type Zxid } from 'zookeeper-client-ts';
 import { randomUuid } from 'zookeeper-client-ts/internal';
 import { AGAIN, LONG_PAUSE, type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
 import type { KeyList } from './layout.ts';
+import type { Listed } from './list-folder.ts';
 import { type Plan, planOf } from './plan.ts';
-import { type Listed, Roster, type View } from './roster.ts';
+import { Roster, type View } from './roster.ts';
 
 /** Keys that change all the time are stored no more often than this. */
 const PUBLISH_INTERVAL_MS = 100;
@@ -44,13 +45,13 @@ export class Planner {
   #due: { readonly at: number; readonly tellsOthers: boolean } | undefined;
 
   constructor(client: CuratorFramework, path: string, options: PlannerOptions) {
-    const { id, signal, report } = options;
+    const { signal, report } = options;
     this.uuid = randomUuid(client.random);
     this.#client = client;
     this.#options = options;
     this.#keys = options.keys;
     this.#loop = new RecipeLoop(client, path);
-    this.#roster = new Roster(client, path, { uuid: this.uuid, id, signal, report, onChange: this.#loop.wake });
+    this.#roster = new Roster(client, path, { uuid: this.uuid, signal, report, onChange: this.#loop.wake });
   }
 
   setKeys(keys: KeyList): void {
@@ -80,10 +81,12 @@ export class Planner {
       const hasPlanned = await this.#plan(view.members);
       if (hasPlanned && due.tellsOthers) await this.#roster.touchHead(view.head);
     }
-    const publishAt = this.#roster.shows(this.#keys) ? NEVER : this.#publishedAt + PUBLISH_INTERVAL_MS;
+    const publishAt = this.#roster.members.shows(this.#keys, this.#options.id)
+      ? NEVER
+      : this.#publishedAt + PUBLISH_INTERVAL_MS;
     if (publishAt <= clock.now()) {
       this.#publishedAt = clock.now();
-      await this.#roster.publish(this.#keys);
+      await this.#roster.members.publish(this.#keys, this.#options.id);
       return AGAIN;
     }
     const wakeAt = Math.min(this.#due?.at ?? NEVER, publishAt);
@@ -104,8 +107,8 @@ export class Planner {
 
   /** False if the members have changed meanwhile. */
   async #plan(members: readonly Listed[]): Promise<boolean> {
-    const lists = await this.#roster.readLists(members, this.#keys);
-    if (lists === undefined) return false;
+    const { lists, isWhole } = await this.#roster.members.readLists(members, this.#keys);
+    if (!isWhole) return false;
     this.#planned = summaryOf(members);
     this.#due = undefined;
     this.#options.onPlan(planOf(members, lists), members.length);
@@ -117,7 +120,7 @@ export class Planner {
     if (this.#seen?.head === head.mzxid) return SLEEP;
     this.#seen = { head: head.mzxid, uuids: [] };
     this.#options.report(error);
-    await Promise.all([this.#plan([]), this.#roster.withdraw()]);
+    await Promise.all([this.#plan([]), this.#roster.members.withdraw()]);
     return SLEEP;
   }
 }
