@@ -30,6 +30,9 @@ const OTHER_ERROR: Row = { means: 'outcome unknown' };
 
 const rowOf = (error: unknown): Row => (isZooKeeperError(error) ? (TABLE.get(error.code) ?? OTHER_CODE) : OTHER_ERROR);
 
+/** Whether the server or this client refused the request, so that it had no effect. */
+export const isRefused = (error: unknown): boolean => rowOf(error).means === 'refused';
+
 /**
  * Whether the error concerns the connection or session, and not the request. A write may still have been applied, so
  * its retry may be refused (`NODE_EXISTS`, `BAD_VERSION`, `NO_NODE`).
@@ -47,3 +50,7 @@ export function isSessionOver(error: unknown): boolean {
   const { means } = rowOf(error);
   return means === 'session ended' || means === 'client closed';
 }
+
+/** Whether any other write would have failed too, so that a smaller batch or another kind of request is of no use. */
+export const failsAllWrites = (error: unknown): boolean =>
+  isOutage(error) || isSessionOver(error) || rowOf(error).means === 'login failed';

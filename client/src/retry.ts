@@ -4,8 +4,7 @@
  */
 import retry from 'retry';
 import { shareClasses } from 'zookeeper-protocol-ts';
-import { hasCode, InvalidArgumentError, isZooKeeperError } from './errors.ts';
-import { isRetryable } from './failure-table.ts';
+import { hasCode, InvalidArgumentError } from './errors.ts';
 
 /** The inputs of a retry policy. */
 export interface RetryContext {
@@ -23,10 +22,6 @@ export interface RetryPolicy {
   /** How long to wait before the next attempt, ms; undefined to give up. */
   nextDelayMs(context: RetryContext): number | undefined;
 }
-
-/** Whether the server or this client refused the request, so that it had no effect. */
-export const isRefused = (error: unknown): boolean =>
-  isZooKeeperError(error) && !isRetryable(error) && !hasCode(error, 'CLIENT_CLOSED', 'AUTH_FAILED');
 
 /** Retries `maxRetries` times, always after the same pause. */
 export class RetryNTimes implements RetryPolicy {

@@ -6,13 +6,13 @@
  */
 import { CreateMode, parentOf, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
 import { hasCode } from './errors.ts';
+import { isRefused } from './failure-table.ts';
 import { aclFor } from './operations/acl-provider.ts';
 import { ONE_ATTEMPT } from './operations/call-fate.ts';
 import { toGiven, toStored } from './operations/compression.ts';
 import { createPath, PARENT_ATTEMPTS } from './operations/create-path.ts';
 import type { OperationScope } from './operations/operation-scope.ts';
 import { deleteProtected } from './operations/protection.ts';
-import { isRefused } from './retry.ts';
 import { CALLER, type Caller } from './zookeeper/call.ts';
 import { CREATOR } from './zookeeper/ephemeral-writes.ts';
 import { bytesOfOperations, type MultiOperation } from './zookeeper/multi.ts';
@@ -88,7 +88,7 @@ export class Together {
       };
       return await scope.call(attempt, ONCE, bytesOfOperations(creates));
     } catch (error) {
-      if (isSent && !isRefused(error)) {
+      if (isSent && !isRefused(error) && !hasCode(error, 'SESSION_FAILED')) {
         for (const { folder, id } of children) deleteProtected(scope, scope.namespace.toServer(folder), id);
       }
       throw error;

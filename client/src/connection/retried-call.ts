@@ -19,7 +19,7 @@ import {
   isZooKeeperError,
   OperationTimeoutError,
 } from '../errors.ts';
-import { isRetryable } from '../failure-table.ts';
+import { isRetryable, isTransient } from '../failure-table.ts';
 import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import { describeError } from '../logger.ts';
@@ -242,7 +242,7 @@ class RetriedCall<T> implements Caller, PendingCall {
   #nextDelayMs(error: unknown): number | undefined {
     if (!isZooKeeperError(error) || this.#options[ONE_ATTEMPT]) return undefined;
     if (this.#isLasting()) {
-      if (!isRetryable(error) && !hasCode(error, 'NOT_READ_ONLY', 'THROTTLED_OP')) return undefined;
+      if (!isTransient(error)) return undefined;
       // Without a connection, waiting for the next one is pause enough.
       return this.#isReady() && this.attemptNumber > 1 ? LASTING_PAUSE_MS : 0;
     }

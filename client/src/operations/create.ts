@@ -11,7 +11,7 @@ import {
   type Stat,
 } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError, type NodeExistsError } from '../errors.ts';
-import { isRefused } from '../retry.ts';
+import { isRefused } from '../failure-table.ts';
 import { checkFlag, checkOptions, optionNames, warnOfMistake } from '../usage-warnings.ts';
 import { checkAcl, checkMode, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';

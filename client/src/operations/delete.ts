@@ -2,7 +2,7 @@
 
 import { joinPath } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
-import { isRefused } from '../retry.ts';
+import { isRefused, isTransient } from '../failure-table.ts';
 import type { SchemaViolationError } from '../schema/schema-set.ts';
 import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import { checkOptions } from '../usage-warnings.ts';
@@ -49,7 +49,8 @@ export async function deleteZnode(scope: OperationScope, path: string, options: 
     await scope.call((zk, caller) => deleteOnce(scope, zk, target, options, caller), options);
   } catch (error) {
     if (options.quietly && hasCode(error, 'NO_NODE')) return;
-    const isFinal = isRefused(error) && !hasCode(error, 'NOT_READ_ONLY', 'THROTTLED_OP');
+    // A call that was bound to a session must not go on in the next.
+    const isFinal = isRefused(error) ? !isTransient(error) : hasCode(error, 'SESSION_FAILED');
     if (options.guaranteed && !isFinal) scope.guarantee((zk) => deleteLater(scope, zk, target, options));
     throw error;
   }

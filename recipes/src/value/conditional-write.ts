@@ -168,7 +168,8 @@ async function writeOnce(
     if (isGateClosed) throw new GateClosed();
     return false;
   } catch (error) {
-    mayBeThere &&= signal?.aborted === true || !isRefused(error);
+    // After any other failure the mark was not made, or goes with its session.
+    mayBeThere &&= signal?.aborted === true || isRetryable(error) || !isZooKeeperError(error);
     throw error;
   } finally {
     // No need to wait: this client's later requests run after the deletion.
@@ -219,10 +220,6 @@ async function writeOnce(
 
 /** A conflict with another writer, or with our own first attempt. */
 const hasChanged = (error: unknown): boolean => hasCode(error, 'BAD_VERSION', 'NODE_EXISTS', 'NO_NODE');
-
-/** The server's answer, and not an unknown outcome. */
-const isRefused = (error: unknown): boolean =>
-  isZooKeeperError(error) && !isRetryable(error) && !hasCode(error, 'CLIENT_CLOSED');
 
 const unknownOutcome = (path: string): ConnectionLossError =>
   new ConnectionLossError(`the session ended before it was known whether this was written: ${path}`, { path });

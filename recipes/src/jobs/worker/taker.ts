@@ -6,7 +6,7 @@
  * - A job's trouble stays with that job: it fails, or is set aside. The other jobs go on.
  */
 import { type CuratorFramework, hasCode, type SessionId, type Zxid } from 'zookeeper-client-ts';
-import { ChurnMap, isOutage } from 'zookeeper-client-ts/internal';
+import { ChurnMap, isOutage, isSessionOver } from 'zookeeper-client-ts/internal';
 import type { Ownership } from '../../ownership/ownership.ts';
 import { Reader } from '../../requests/reader.ts';
 import { DeserializationError, deserialize } from '../../serializer/serializer.ts';
@@ -376,4 +376,4 @@ export class Taker<T, Result> implements AttemptScope<T> {
 
 /** The claim is no longer ours to end. The worker's calls outlast every outage that its session outlasts. */
 const isOver = (error: unknown): boolean =>
-  isOutage(error) || hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED') || Object(error).code === 'OWNERSHIP_LOST';
+  isOutage(error) || isSessionOver(error) || Object(error).code === 'OWNERSHIP_LOST';

@@ -1,4 +1,5 @@
-import { type CuratorFramework, hasCode, type Watcher, WatcherType } from 'zookeeper-client-ts';
+import { type CuratorFramework, type Watcher, WatcherType } from 'zookeeper-client-ts';
+import { isSessionOver } from 'zookeeper-client-ts/internal';
 
 interface Removal {
   readonly watcher: Watcher;
@@ -22,6 +23,6 @@ export async function removeWatcher(
     await client.removeWatches(path, { watcher, type, quietly: true });
   } catch (error) {
     // The watch has ended with the session.
-    if (!hasCode(error, 'CLIENT_CLOSED', 'SESSION_EXPIRED', 'SESSION_FAILED')) report(error);
+    if (!isSessionOver(error)) report(error);
   }
 }
