@@ -9,6 +9,7 @@
 import { printable } from 'zookeeper-protocol-ts';
 import { hasCode, isZooKeeperError } from './errors.ts';
 import { describeFailure, readFailure } from './failure.ts';
+import { isRetryable } from './failure-table.ts';
 import { describeError, type LogEntry, type LogFields } from './logger.ts';
 
 /**
@@ -31,6 +32,6 @@ export function toFailureEntry(error: unknown, origin: Origin, verbosity: Verbos
 /** The stack of an outage's error says nothing, wherever it was thrown. Unreadable data has the program's error as its cause. */
 function needsStack(error: unknown, { line }: Origin): boolean {
   if (!isZooKeeperError(error) || error.code === 'DESERIALIZATION') return true;
-  const isOutage = hasCode(error, 'CONNECTION_LOSS', 'OPERATION_TIMEOUT', 'SESSION_EXPIRED', 'SESSION_FAILED');
+  const isOutage = isRetryable(error) || hasCode(error, 'SESSION_FAILED');
   return line !== undefined && !isOutage;
 }

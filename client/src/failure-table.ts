@@ -51,6 +51,6 @@ export function isSessionOver(error: unknown): boolean {
   return means === 'session ended' || means === 'client closed';
 }
 
-/** Whether any other write would have failed too, so that a smaller batch or another kind of request is of no use. */
+/** Whether any other write would have failed too, so that a smaller batch is of no use. */
 export const failsAllWrites = (error: unknown): boolean =>
   isOutage(error) || isSessionOver(error) || rowOf(error).means === 'login failed';

@@ -19,7 +19,7 @@ import { lendSpan } from '../async-scopes.ts';
 import type { FrameworkConnection } from '../connection/framework-connection.ts';
 import type { BoundSession } from '../connection/with-session.ts';
 import { hasCode } from '../errors.ts';
-import { isRetryable } from '../failure-table.ts';
+import { isRetryable, isTransient } from '../failure-table.ts';
 import type { PersistentWatchSupport } from '../features/persistent-watch-support.ts';
 import type { Namespace } from '../operations/namespace.ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
@@ -245,6 +245,3 @@ const removedTypes: ReadonlySet<EventType> = new Set([
   EventType.ChildWatchRemoved,
   EventType.PersistentWatchRemoved,
 ]);
-
-/** Whether the error is transient. */
-const isTransient = (error: unknown): boolean => isRetryable(error) || hasCode(error, 'THROTTLED_OP');
