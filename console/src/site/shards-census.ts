@@ -33,8 +33,6 @@ export interface KeyLine {
 
 const MEMBER = /^[0-9a-f-]{36}_([0-9a-f]{1,16})_((\d{1,9})-[0-9a-f]{12})_(.+)$/s;
 const FINGERPRINT_BYTES = 6;
-/** 100,000 keys of some length exceed the usual limit of a reply. */
-const LONG_LIST = { replyBytesMax: 64 * 1024 * 1024 };
 
 export function toMember(name: string): ShardsMember | undefined {
   const [, hex, list, count, id] = MEMBER.exec(name) ?? [];
@@ -127,7 +125,7 @@ export class Census {
   }
 
   async #list(path: string): Promise<string[]> {
-    return (await unlessGone(this.#zk.getChildren(path, LONG_LIST)))?.children ?? [];
+    return (await unlessGone(this.#zk.getChildren(path)))?.children ?? [];
   }
 }
 

@@ -8,10 +8,20 @@ export interface SizedOp {
   readonly path: string;
   readonly data?: Uint8Array | string | undefined;
   readonly acl?: readonly Acl[] | undefined;
+  readonly compressed?: boolean | undefined;
 }
 
-/** What an operation takes besides path, data and ACL: in the request, or in the reply to a write if that is more. */
-const ENVELOPE_BYTES = { create: 91, setData: 77, delete: 17, check: 17, getData: 14, getChildren: 14 };
+/** What an operation takes besides path, data and ACL. The reply to a read can't be foreseen. */
+const ENVELOPE_BYTES = {
+  create: { request: 25, reply: 92 },
+  setData: { request: 21, reply: 77 },
+  delete: { request: 17, reply: 13 },
+  check: { request: 17, reply: 13 },
+  getData: { request: 14, reply: 0 },
+  getChildren: { request: 14, reply: 0 },
+};
+/** What compression adds to data that does not shrink. */
+const GZIP_BYTES = 32;
 /** The header of a frame, and the end of its operations. */
 const HEADER_BYTES = 25;
 const ACL_ENTRY_BYTES = 12;
@@ -19,45 +29,74 @@ const ACL_ENTRY_BYTES = 12;
 export interface BatchLimits<Item> {
   /** The most that an item adds to the request. */
   readonly opsOf: (item: Item) => readonly SizedOp[];
-  /** Default: 1, so that `weightMax` counts items. */
+  /** What each request has besides its items. */
+  readonly besides?: readonly SizedOp[];
+  readonly countMax?: number;
+  /** The caller's own measure, for a size that works better than a full frame. */
   readonly weightOf?: (item: Item) => number;
-  readonly weightMax: number;
+  readonly weightMax?: number;
   /** No two items of a batch have a key in common. */
   readonly keysOf?: (item: Item) => readonly string[];
 }
 
-/** Splits items into batches, in their order. An item that exceeds a limit goes alone. */
-export function* toBatches<Item>(
+/** Splits items into requests, in their order. An item that exceeds a limit goes alone. */
+export function toBatches<Item>(
   client: CuratorFramework,
-  items: Iterable<Item>,
+  items: readonly Item[],
   limits: BatchLimits<Item>,
-): Generator<Item[], undefined> {
-  const { opsOf, weightOf, weightMax, keysOf } = limits;
+): Iterable<Item[]> {
+  if (items.length <= 1) return items.map((item) => [item]);
+  const { opsOf, besides = [], countMax = Infinity, weightOf, weightMax = Infinity, keysOf } = limits;
   const frame = frameLimitsOf(client);
-  const bytesMax = Math.min(frame.requestBytesMax, frame.replyBytesMax) - HEADER_BYTES;
+  const sizesOf = (item: Item) => [1, weightOf?.(item) ?? 0, ...bytesOf(frame, opsOf(item))];
+  return splitBy(items, sizesOf, [countMax, weightMax, ...roomBeside(frame, besides)], keysOf);
+}
+
+/** As many of the first items as one request holds. */
+export function firstBatch<Item>(client: CuratorFramework, items: readonly Item[], limits: BatchLimits<Item>): Item[] {
+  const [first = []] = toBatches(client, items, limits);
+  return first;
+}
+
+/** For a transaction whose operations are known only once it is planned as a whole. */
+export const fitsFrame = (client: CuratorFramework, ops: readonly SizedOp[]): boolean =>
+  roomBeside(frameLimitsOf(client), ops).every((bytes) => bytes >= 0);
+
+/** Splits items that get a request each into groups, which bound what is under way at once. */
+export const toGroups = <Item>(
+  items: readonly Item[],
+  sizeMax: number,
+  sizeOf: (item: Item) => number = () => 1,
+): Iterable<Item[]> => splitBy(items, (item) => [sizeOf(item)], [sizeMax]);
+
+/** @param sizesOf one size for each of the `maxima` */
+function* splitBy<Item>(
+  items: readonly Item[],
+  sizesOf: (item: Item) => readonly number[],
+  maxima: readonly number[],
+  keysOf?: BatchLimits<Item>['keysOf'],
+): Generator<Item[]> {
   const taken = new Set<string>();
-  let batch: Item[] = [];
-  let bytes = 0;
-  let weight = 0;
+  let part: Item[] = [];
+  let room = maxima;
   for (const item of items) {
-    const itemBytes = bytesOf(frame, opsOf(item));
-    const itemWeight = weightOf?.(item) ?? 1;
+    const sizes = sizesOf(item);
     const keys = keysOf?.(item) ?? [];
-    const fits = bytes + itemBytes <= bytesMax && weight + itemWeight <= weightMax;
-    if (batch.length > 0 && (!fits || keys.some((key) => taken.has(key)))) {
-      yield batch;
-      batch = [];
-      bytes = 0;
-      weight = 0;
+    room = minus(room, sizes);
+    if (part.length > 0 && (room.some((left) => left < 0) || keys.some((key) => taken.has(key)))) {
+      yield part;
+      part = [];
+      room = minus(maxima, sizes);
       taken.clear();
     }
-    batch.push(item);
-    bytes += itemBytes;
-    weight += itemWeight;
+    part.push(item);
     for (const key of keys) taken.add(key);
   }
-  if (batch.length > 0) yield batch;
+  if (part.length > 0) yield part;
 }
+
+const minus = (room: readonly number[], sizes: readonly number[]): number[] =>
+  room.map((left, index) => left - (sizes[index] ?? 0));
 
 /** A client of an earlier version, in another copy of the package, is taken to have the defaults. */
 export const frameLimitsOf = (client: CuratorFramework): FrameLimits => client[FRAME_LIMITS] ?? DEFAULT_LIMITS;
@@ -70,13 +109,27 @@ const DEFAULT_LIMITS: FrameLimits = {
   aclOf: () => [],
 };
 
-function bytesOf(frame: FrameLimits, ops: readonly SizedOp[]): number {
-  let bytes = 0;
+const roomBeside = (frame: FrameLimits, ops: readonly SizedOp[]): number[] =>
+  minus([frame.requestBytesMax - HEADER_BYTES, frame.replyBytesMax - HEADER_BYTES], bytesOf(frame, ops));
+
+function bytesOf(frame: FrameLimits, ops: readonly SizedOp[]): [request: number, reply: number] {
+  let request = 0;
+  let reply = 0;
   for (const op of ops) {
-    bytes += ENVELOPE_BYTES[op.kind] + frame.rootBytes + Buffer.byteLength(op.path) + Buffer.byteLength(op.data ?? '');
-    if (op.kind === 'create') bytes += aclBytesOf(frame, op) + (op.data === undefined ? frame.defaultDataBytes : 0);
+    const { kind, path, data, compressed } = op;
+    const pathBytes = frame.rootBytes + Buffer.byteLength(path);
+    request += ENVELOPE_BYTES[kind].request + pathBytes;
+    reply += ENVELOPE_BYTES[kind].reply;
+    if (kind === 'create' || kind === 'setData') {
+      request += data === undefined ? frame.defaultDataBytes : Buffer.byteLength(data);
+      if (compressed !== false) request += GZIP_BYTES;
+    }
+    if (kind === 'create') {
+      request += aclBytesOf(frame, op);
+      reply += pathBytes;
+    }
   }
-  return bytes;
+  return [request, reply];
 }
 
 function aclBytesOf(frame: FrameLimits, { acl, path }: SizedOp): number {

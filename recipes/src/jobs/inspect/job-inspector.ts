@@ -1,5 +1,6 @@
 /** Reads a job queue for a program. It writes nothing, so a queue that does not exist is simply empty. */
 import { hasCode } from 'zookeeper-client-ts';
+import { toGroups } from '../../requests/batches.ts';
 import { Reader } from '../../requests/reader.ts';
 import type { QueueBacklog } from '../../work/backlog.ts';
 import type { JobStore } from '../store/job-store.ts';
@@ -111,8 +112,8 @@ export class JobInspector<T, Result> {
     if (survey === undefined) return [];
     const entries = await this.#list(survey, state, page);
     const jobs: JobInfo<T, Result>[] = [];
-    for (let from = 0; from < entries.length; from += READS_MAX) {
-      const reading = entries.slice(from, from + READS_MAX).map(async (entry) => {
+    for (const group of toGroups(entries, READS_MAX)) {
+      const reading = group.map(async (entry) => {
         const record = await readRecord(survey, entry);
         const isCurrent = record && (entry.claim !== undefined || record.ticket.name === entry.ticket.name);
         if (!isCurrent || (record.end?.state ?? state) !== state) return undefined;

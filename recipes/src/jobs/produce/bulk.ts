@@ -5,6 +5,7 @@
  * What must always hold: a list only names the jobs. Each is read again, and left alone if it has changed since.
  */
 import { hasCode } from 'zookeeper-client-ts';
+import { toGroups } from '../../requests/batches.ts';
 import { Reader } from '../../requests/reader.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
 import type { DraftJob } from '../store/draft.ts';
@@ -98,7 +99,7 @@ async function* list(scope: BulkScope, state: BulkState, shelf: Shelf, before: n
   for (let after = ''; left > 0; left -= LISTED_MAX) {
     const names = (await listSorted(reader, folders, { count: LISTED_MAX, after })).map(({ name }) => name);
     const tickets = names.filter(isWanted).flatMap((name) => (isTimed ? readPrefixed(name) : readTicket(name)) ?? []);
-    for (let from = 0; from < tickets.length; from += CHANGES_MAX) yield tickets.slice(from, from + CHANGES_MAX);
+    yield* toGroups(tickets, CHANGES_MAX);
     after = names.at(-1) ?? after;
   }
 }

@@ -6,6 +6,7 @@
 import { hasCode, type Stat } from 'zookeeper-client-ts';
 import { getOrCreate } from 'zookeeper-client-ts/internal';
 import { fromZnodeName } from '../../children/znode-names.ts';
+import { toGroups } from '../../requests/batches.ts';
 import type { Reader } from '../../requests/reader.ts';
 import type { JobLayout, Shelf } from '../store/layout.ts';
 import { filledFolders, firstToList, NAME_BYTES } from '../store/listing.ts';
@@ -117,7 +118,7 @@ export async function readJoining(reader: Reader, layout: JobLayout, ticket: Tic
 }
 
 export async function inSlices<Item>(items: readonly Item[], work: (item: Item) => Promise<unknown>): Promise<void> {
-  for (let from = 0; from < items.length; from += SLICE) await Promise.all(items.slice(from, from + SLICE).map(work));
+  for (const group of toGroups(items, SLICE)) await Promise.all(group.map(work));
 }
 
 /** What this client may not read is left to another. */

@@ -6,6 +6,7 @@
  */
 import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
+import { toGroups } from '../../requests/batches.ts';
 import { childrenOf } from '../../requests/listing.ts';
 import { Reader } from '../../requests/reader.ts';
 import { deleteOp, isDestroyed, JobLayout, toDestroyedHead, writeOp } from './layout.ts';
@@ -77,9 +78,10 @@ async function deleteTrees(deletion: Deletion, paths: readonly string[]): Promis
 
 async function deleteChildren(deletion: Deletion, folders: readonly string[]): Promise<boolean> {
   const { client } = deletion;
-  const sizes = await Promise.all(folders.map(async (path) => (await client.checkExists(path))?.numChildren ?? 0));
-  for (const group of groupsOf(folders, sizes)) {
-    const listing = group.map(async (path) => (await childrenOf(client, path)).map((name) => `${path}/${name}`));
+  const measuring = folders.map(async (path) => ({ path, size: (await client.checkExists(path))?.numChildren ?? 0 }));
+  const filled = (await Promise.all(measuring)).filter(({ size }) => size > 0);
+  for (const group of toGroups(filled, DELETES_MAX, ({ size }) => size)) {
+    const listing = group.map(async ({ path }) => (await childrenOf(client, path)).map((name) => `${path}/${name}`));
     if (!(await deleteTrees(deletion, (await Promise.all(listing)).flat()))) return false;
   }
   return true;
@@ -99,20 +101,4 @@ function* toBatches(paths: readonly string[]): Generator<string[]> {
       bytes += Buffer.byteLength(paths[to] as string);
     yield paths.slice(from, to);
   }
-}
-
-/** The folders that have children, in groups of about one batch of them. */
-function* groupsOf(folders: readonly string[], sizes: readonly number[]): Generator<string[]> {
-  let [group, names]: [string[], number] = [[], 0];
-  for (const [index, folder] of folders.entries()) {
-    const size = sizes[index] ?? 0;
-    if (size === 0) continue;
-    if (names + size > DELETES_MAX && group.length > 0) {
-      yield group;
-      [group, names] = [[], 0];
-    }
-    group.push(folder);
-    names += size;
-  }
-  if (group.length > 0) yield group;
 }

@@ -1,5 +1,6 @@
 /** Counts and lists the tickets of a state. */
 import type { Stat } from 'zookeeper-client-ts';
+import { toGroups } from '../../requests/batches.ts';
 import type { Reader } from '../../requests/reader.ts';
 import type { JobLayout } from './layout.ts';
 
@@ -48,13 +49,7 @@ export function firstToList<Sized extends { readonly size: number }>(
   folders: readonly Sized[],
   namesMax = LISTED_NAMES_MAX,
 ): Sized[] {
-  const first: Sized[] = [];
-  let names = 0;
-  for (const folder of folders) {
-    names += folder.size;
-    if (names > namesMax && first.length > 0) break;
-    first.push(folder);
-  }
+  const [first = []] = toGroups(folders, namesMax, ({ size }) => size);
   return first;
 }
 

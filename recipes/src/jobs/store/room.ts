@@ -10,6 +10,7 @@
  */
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, compareCounters, tryTransaction } from 'zookeeper-client-ts/internal';
+import { toGroups } from '../../requests/batches.ts';
 import { Reader } from '../../requests/reader.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { createOp, deleteOp, type JobLayout, writeOp } from './layout.ts';
@@ -103,8 +104,8 @@ export class Room {
   async #shedLine(layout: JobLayout): Promise<boolean> {
     const reader = this.#reader;
     const keys = (await reader.children(layout.keys)).map((name) => `${layout.keys}/${name}`);
-    for (let from = 0; from < keys.length; from += KEYS_TRIED) {
-      const [longest] = await this.#fullestFirst(keys.slice(from, from + KEYS_TRIED));
+    for (const group of toGroups(keys, KEYS_TRIED)) {
+      const [longest] = await this.#fullestFirst(group);
       if (longest === undefined) continue;
       const { folder, size } = longest;
       const version = await this.#mark(layout);

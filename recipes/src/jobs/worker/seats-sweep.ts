@@ -4,6 +4,7 @@
  * jobs that the former ones have parked.
  */
 import { fromZnodeName } from '../../children/znode-names.ts';
+import { toGroups } from '../../requests/batches.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, pollUntil, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
@@ -37,8 +38,8 @@ export class SeatsSweep {
     const { seats } = layout;
     const names = await this.#watches.children(seats);
     const keys = names.flatMap((name) => fromZnodeName(name) ?? []);
-    for (let from = 0; from < keys.length; from += CHANGES_MAX)
-      await Promise.all(keys.slice(from, from + CHANGES_MAX).map((key) => this.#tidy(key, hasNewLimits)));
+    for (const group of toGroups(keys, CHANGES_MAX))
+      await Promise.all(group.map((key) => this.#tidy(key, hasNewLimits)));
     this.#sweptUnder = limits;
     if (names.length === 0) return SLEEP;
     const intervalMs = Math.max(INTERVAL_MS, names.length * INTERVAL_MS_PER_KEY);

@@ -7,7 +7,7 @@
 
 import { type CuratorFramework, hasCode, joinPath, type Watcher } from 'zookeeper-client-ts';
 import { bookkeeping } from 'zookeeper-client-ts/internal';
-import { ANY_LENGTH, childrenOf } from '../../requests/listing.ts';
+import { childrenOf, listExisting } from '../../requests/listing.ts';
 
 export class UnreadableItems {
   readonly #client: CuratorFramework;
@@ -47,7 +47,7 @@ export class UnreadableItems {
     for (;;) {
       try {
         await this.#client.createContainers(this.#folder);
-        return new Set(await this.#client.getChildren(this.#folder, { ...ANY_LENGTH, watcher }));
+        return new Set((await listExisting(this.#client, this.#folder, { watcher })).children);
       } catch (error) {
         if (hasCode(error, 'NO_AUTH')) return new Set();
         // The server deletes containers that are empty.

@@ -13,6 +13,7 @@
  */
 import { type CuratorFramework, hasCode, type Stat, type TransactionOp, type Zxid } from 'zookeeper-client-ts';
 import { BY_RECIPE, counterAfter, tryTransaction } from 'zookeeper-client-ts/internal';
+import { listExisting } from '../../../requests/listing.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { type JobLayout, writeOp } from '../../store/layout.ts';
 
@@ -166,9 +167,7 @@ export class Lookout {
   async #read(): Promise<Stat | undefined> {
     const path = this.#path;
     try {
-      const options = { storingStat: true } as const;
-      return (await this.#watches.read(path, (watcher) => this.#client.getChildren(path, { ...options, watcher })))
-        .stat;
+      return (await this.#watches.read(path, (watcher) => listExisting(this.#client, path, { watcher }))).stat;
     } catch (error) {
       if (hasCode(error, 'NO_NODE', 'NO_AUTH')) return undefined;
       throw error;
