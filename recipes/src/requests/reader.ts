@@ -11,7 +11,7 @@ import {
   type ZooKeeper,
 } from 'zookeeper-client-ts';
 import { OpCode } from 'zookeeper-client-ts/internal';
-import { type BatchLimits, frameLimitsOf, toBatches } from './batches.ts';
+import { type BatchLimits, toBatches } from './batches.ts';
 import { ANY_LENGTH, childrenOf } from './listing.ts';
 
 interface Read extends MultiReadOperation {
@@ -21,6 +21,7 @@ interface Read extends MultiReadOperation {
   readonly reject: (error: unknown) => void;
 }
 
+/** Also for a client with a lower limit: the estimates are generous, and only one request shows one moment. */
 const REPLY_BYTES_MAX = 512 * 1024;
 /** A stat, and the header of a record. */
 const ZNODE_BYTES = 300;
@@ -61,14 +62,10 @@ export class Reader {
     const limits: BatchLimits<Read> = {
       opsOf: (read) => [read],
       weightOf: ({ bytes }) => bytes,
-      weightMax: this.#replyBytesMax,
+      weightMax: REPLY_BYTES_MAX,
     };
     for (const reads of toBatches(this.#client, this.#waiting.splice(0), limits)) void this.#send(reads);
   };
-
-  get #replyBytesMax(): number {
-    return Math.min(REPLY_BYTES_MAX, frameLimitsOf(this.#client).replyBytesMax);
-  }
 
   #read(kind: Read['kind'], path: string, bytes: number): Promise<MultiReadResult> {
     return new Promise((resolve, reject) => {
@@ -93,7 +90,7 @@ export class Reader {
     const [first] = reads;
     // Only a plain list may be longer than the limit of replies.
     const list = reads.length === 1 && first?.kind === 'getChildren' ? first : undefined;
-    if (list !== undefined && list.bytes > this.#replyBytesMax) return this.#list(list);
+    if (list !== undefined && list.bytes > REPLY_BYTES_MAX) return this.#list(list);
     const operations = toServer(client, reads);
     try {
       return await client.retry((zk) => readAll(zk, operations), { signal: this.#signal });
