@@ -1,5 +1,6 @@
 import { joinPath, nameOf, parentOf, type Stat } from 'zookeeper-protocol-ts';
 import { hasCode } from '../errors.ts';
+import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { OperationScope } from './operation-scope.ts';
@@ -91,7 +92,7 @@ async function listProtected(
   try {
     // The create may have gone to another server. This server must catch up, or it may not know the znode.
     await zk.sync(parent, { [CALLER]: caller });
-    const { children } = await zk.getChildren(parent, { [CALLER]: caller });
+    const { children } = await zk.getChildren(parent, { replyBytesMax: LONGEST_REPLY_BYTES, [CALLER]: caller });
     return children.filter((name) => ids.has(protectedIdOf(name) ?? '')).map((name) => joinPath(parent, name));
   } catch (error) {
     if (hasCode(error, 'NO_NODE')) return [];

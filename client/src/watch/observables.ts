@@ -23,7 +23,7 @@ import { childrenAspect, dataAspect, existenceAspect, ZnodeView } from './znode-
  * with its old and new value, across lost connections and sessions. Streams complete when the client closes. They fail
  * with permanent errors such as `NoAuthError`.
  *
- * A stream also fails with `IllegalStateError` if the client was never started, with `FrameTooLargeError` if a reply is
+ * A stream also fails with `IllegalStateError` if the client was never started, with `FrameTooLargeError` if data is
  * too large, and with `SessionFailedError` when its `withSession` is over. Paths are relative to the client's
  * namespace. No stream names the `_c_<uuid>-write` children of updates; `children$` may show them as a change without
  * names.

@@ -17,6 +17,7 @@ import { EventType, parentOf, type Stat } from 'zookeeper-protocol-ts';
 import { checkMethods } from '../check-methods.ts';
 import { hasCode, type NoAuthError } from '../errors.ts';
 import { ITEM_BYTES, STALE_PATHS_BYTES_MAX } from '../limits.ts';
+import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import type { WatchScope } from './watch-stream.ts';
 import { type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
@@ -266,7 +267,9 @@ export class TreeView implements WatchView<TreeChange> {
       // Only the root needs a watch for its creation. Other znodes are found through their parents.
       const found = await readUnlessMissing(pass, path, { read, awaitsCreation: isRoot });
       if (found === undefined) return { kind: 'missing' };
-      const listed = lists ? await pass.zk.getChildren(path, { watcher: pass.watcher }) : undefined;
+      const listed = lists
+        ? await pass.zk.getChildren(path, { watcher: pass.watcher, replyBytesMax: LONGEST_REPLY_BYTES })
+        : undefined;
       return { kind: 'there', ...found, children: listed && toContent(listed.children) };
     } catch (error) {
       // Gone between the two reads.

@@ -7,6 +7,7 @@
  */
 
 import { EventType, type Stat } from 'zookeeper-protocol-ts';
+import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { stepsBetween } from '../zookeeper/counters.ts';
 import { type Decode, type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
@@ -169,7 +170,8 @@ interface Children {
 export const childrenAspect: Aspect<Children, ChildrenChange> = {
   events: [NodeCreated, NodeDeleted, NodeChildrenChanged],
   async read(pass, { server }) {
-    const read = (options: Parameters<typeof pass.zk.getChildren>[1]) => pass.zk.getChildren(server, options);
+    const read = (options: Parameters<typeof pass.zk.getChildren>[1]) =>
+      pass.zk.getChildren(server, { ...options, replyBytesMax: LONGEST_REPLY_BYTES });
     const found = await readUnlessMissing(pass, server, { read, awaitsCreation: true });
     return found && { names: toContent(found.children), stat: found.stat };
   },
