@@ -13,6 +13,7 @@ export interface SizedOp {
 
 /** What an operation takes besides path, data and ACL. The reply to a read can't be foreseen. */
 const ENVELOPE_BYTES = {
+  // With the stat that a container gets.
   create: { request: 25, reply: 92 },
   setData: { request: 21, reply: 77 },
   delete: { request: 17, reply: 13 },

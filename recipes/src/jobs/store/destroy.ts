@@ -6,7 +6,7 @@
  */
 import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
-import { toGroups } from '../../requests/batches.ts';
+import { toBatches, toGroups } from '../../requests/batches.ts';
 import { childrenOf } from '../../requests/listing.ts';
 import { Reader } from '../../requests/reader.ts';
 import { deleteOp, isDestroyed, JobLayout, toDestroyedHead, writeOp } from './layout.ts';
@@ -59,7 +59,14 @@ interface Deletion {
 /** Deletes what it can while producers of earlier versions go on adding. False if another client deletes too. */
 async function deleteTrees(deletion: Deletion, paths: readonly string[]): Promise<boolean> {
   const { client, marked } = deletion;
-  for (const batch of toBatches(paths)) {
+  const limits = {
+    opsOf: (path: string) => [deleteOp(path)],
+    besides: [marked],
+    countMax: DELETES_MAX,
+    weightOf: (path: string) => Buffer.byteLength(path),
+    weightMax: DELETES_BYTES_MAX,
+  };
+  for (const batch of toBatches(client, paths, limits)) {
     const ops = [marked, ...batch.map(deleteOp)];
     // Most znodes have no children.
     let refusal = await apply(client, ops);
@@ -93,12 +100,4 @@ async function apply(client: CuratorFramework, ops: readonly TransactionOp[]): P
   if (outcome.kind === 'applied') return undefined;
   if (!hasCode(outcome.error, 'NO_NODE', 'NOT_EMPTY', 'BAD_VERSION')) throw outcome.error;
   return outcome.code;
-}
-
-function* toBatches(paths: readonly string[]): Generator<string[]> {
-  for (let from = 0, to = 0; from < paths.length; from = to) {
-    for (let bytes = 0; to < paths.length && to - from < DELETES_MAX && bytes < DELETES_BYTES_MAX; to++)
-      bytes += Buffer.byteLength(paths[to] as string);
-    yield paths.slice(from, to);
-  }
 }

@@ -10,7 +10,7 @@
  */
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, compareCounters, tryTransaction } from 'zookeeper-client-ts/internal';
-import { toGroups } from '../../requests/batches.ts';
+import { firstBatch, toGroups } from '../../requests/batches.ts';
 import { Reader } from '../../requests/reader.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { createOp, deleteOp, type JobLayout, writeOp } from './layout.ts';
@@ -49,11 +49,11 @@ export class Room {
     for (const { folder, size } of await this.#fullestFirst(layout.foldersOf('done'))) {
       const names = (await this.#reader.children(folder, size * NAME_BYTES)).sort();
       const oldest = names.slice(0, Math.min(Math.ceil(size / 8), DROPPED_MAX)).filter((name) => timeOf(name) < before);
-      const ops = oldest.flatMap((name) => {
+      const jobs = oldest.map((name) => {
         const id = readPrefixed(name)?.id;
         return id === undefined ? [] : [deleteOp(`${folder}/${name}`), deleteOp(layout.recordOf(id))];
       });
-      if (await this.#delete(ops, layout)) return true;
+      if (await this.#delete(this.#fitting(jobs), layout)) return true;
     }
     return false;
   }
@@ -95,7 +95,8 @@ export class Room {
       const listing = folders.map(async ({ folder, size }) =>
         (await this.#reader.children(folder, size * NAME_BYTES)).sort().map((name) => `${folder}/${name}`),
       );
-      if (await this.#delete((await Promise.all(listing)).flat().slice(-count).map(deleteOp), layout)) return true;
+      const lastFirst = (await Promise.all(listing)).flat().slice(-count).reverse();
+      if (await this.#delete(this.#fitting(lastFirst.map((path) => [deleteOp(path)])), layout)) return true;
     }
     return false;
   }
@@ -119,7 +120,8 @@ export class Room {
       });
       // A repair writes the mark too. So it has added no link behind these, and its turn ends: see `repair/turn.ts`.
       const stamp = version === undefined ? [] : [atExactVersion(writeOp(layout.parentOf('blocked'), SHED, version))];
-      return await this.#delete([...stamp, ...(await Promise.all(reading)).flat().map(deleteOp)], layout);
+      const lastFirst = (await Promise.all(reading)).reverse().map((paths) => paths.map(deleteOp));
+      return await this.#delete(this.#fitting(lastFirst, stamp), layout);
     }
     return false;
   }
@@ -143,6 +145,11 @@ export class Room {
 
   async #fullestFirst(folders: readonly string[]): ReturnType<typeof filledFolders> {
     return (await filledFolders(this.#reader, folders)).sort((a, b) => b.size - a.size);
+  }
+
+  /** `besides`, and the operations for as many of the first jobs as one transaction holds. */
+  #fitting(jobs: readonly TransactionOp[][], besides: readonly TransactionOp[] = []): TransactionOp[] {
+    return [...besides, ...firstBatch(this.#client, jobs, { opsOf: (ops) => ops, besides }).flat()];
   }
 
   /** Whether it is worth trying again. If a znode has gone since it was read, another client has made room, or progress. */

@@ -1,6 +1,7 @@
 /** The beginning of a queue, and its folders: they are made together, and made again if somebody has deleted some. */
-import { type CuratorFramework, hasCode, type Stat, type ZnodeData } from 'zookeeper-client-ts';
-import { tryTransaction } from 'zookeeper-client-ts/internal';
+import { type CuratorFramework, hasCode, type Stat, type TransactionOp, type ZnodeData } from 'zookeeper-client-ts';
+import { counterAfter, tryTransaction } from 'zookeeper-client-ts/internal';
+import { toBatches } from '../../requests/batches.ts';
 import { Reader } from '../../requests/reader.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
 import { finishDestroying } from './destroy.ts';
@@ -64,7 +65,7 @@ export class Shape {
     }
   }
 
-  /** Creates all folders in one transaction, unless another client has done so. */
+  /** Creates all folders, unless another client has done so. */
   async create(): Promise<void> {
     const client = this.#client;
     const layout = this.#fresh;
@@ -78,10 +79,29 @@ export class Shape {
     const isResumed = children.some((name) => layout.pathOf(name) === layout.active);
     const paths = [...(isResumed ? [] : [layout.active]), layout.intakePath, ...layout.folders];
     const head = writeOp(path, toHead(layout.version, layout.partitions), root.stat.version);
-    const outcome = await tryTransaction(client, [head, ...paths.map((each) => createOp(each))]);
+    const refusal = await this.#createAll(paths, counterAfter(root.stat.version), head);
     this.#guess = layout;
-    if (outcome.kind === 'applied' || outcome.code === 'BAD_VERSION' || outcome.code === 'NO_NODE') return;
-    throw outcome.code === 'NODE_EXISTS' ? inUse(path) : outcome.error;
+    if (refusal === undefined || refusal.code === 'BAD_VERSION' || refusal.code === 'NO_NODE') return;
+    if (refusal.code !== 'NODE_EXISTS') throw refusal.error;
+    // Once the head is written, other clients make the missing folders too.
+    if (refusal.isFirst) throw inUse(path);
+  }
+
+  /**
+   * One transaction, unless the client's frames are too small. Each requires the head's version. Resolves to the refusal
+   * that has stopped it.
+   * @param head gives the head that version, in the first transaction
+   */
+  async #createAll(paths: readonly string[], version: number | undefined, head?: TransactionOp) {
+    const unchanged = { kind: 'check', path: this.#path, version } as const;
+    const creates = paths.map((path) => createOp(path));
+    let guard = head ?? unchanged;
+    for (const batch of toBatches(this.#client, creates, { opsOf: (op) => [op], besides: [guard] })) {
+      const outcome = await tryTransaction(this.#client, [guard, ...batch]);
+      if (outcome.kind === 'refused') return { ...outcome, isFirst: batch[0] === creates[0] };
+      guard = unchanged;
+    }
+    return undefined;
   }
 
   async #look(): Promise<Look> {
@@ -111,11 +131,10 @@ export class Shape {
     if (missing.length === 0 || !isSame(JobLayout.of(path, root), layout)) return;
     // A deletion that has reached the top has probably taken the flag too. Otherwise the queue was paused.
     const lacksFlag = layout.version === 1 && !present.has(layout.active);
-    if (lacksFlag && missing.some((folder) => layout.topFolders.includes(folder))) missing.push(layout.active);
-    const unchanged = { kind: 'check', path, version: root?.stat.version } as const;
-    const outcome = await tryTransaction(this.#client, [unchanged, ...missing.map((folder) => createOp(folder))]);
-    if (outcome.kind === 'refused') {
-      if (!hasCode(outcome.error, 'NO_NODE', 'NODE_EXISTS', 'BAD_VERSION')) throw outcome.error;
+    if (lacksFlag && missing.some((folder) => layout.topFolders.includes(folder))) missing.unshift(layout.active);
+    const refusal = await this.#createAll(missing, root?.stat.version);
+    if (refusal !== undefined) {
+      if (!hasCode(refusal.error, 'NO_NODE', 'NODE_EXISTS', 'BAD_VERSION')) throw refusal.error;
       return;
     }
     const line = `the job queue ${path} had lost ${missing.length} of its folders, which were made again`;

@@ -10,10 +10,11 @@
 
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
 import { type TransactionOutcome, tryTransaction } from 'zookeeper-client-ts/internal';
+import { toBatches } from '../../requests/batches.ts';
 
 /** The most transactions in one batch. */
 const JOINED_MAX = 64;
-/** The most bytes of paths and data in one batch. A server refuses frames of 1 MiB, and ids or items may be long. */
+/** The most bytes of paths and data in one batch. Ids or items may be long. */
 const JOINED_BYTES_MAX = 256 * 1024;
 
 export interface BatchOptions {
@@ -60,8 +61,8 @@ export class TransactionBatches {
   #send(): void {
     const waiting = dropFutile(this.#waiting);
     this.#waiting = [];
-    while (waiting.length > 0) {
-      const members = waiting.splice(0, countFitting(waiting, this.#joined));
+    const limits = { opsOf: ({ ops }: Member) => ops, countMax: this.#joined, weightOf, weightMax: JOINED_BYTES_MAX };
+    for (const members of toBatches(this.#client, waiting, limits)) {
       void this.#sendJoined(members);
       for (const { onSent } of members) onSent?.();
     }
@@ -101,17 +102,8 @@ export class TransactionBatches {
   }
 }
 
-/** At least one. */
-function countFitting(members: readonly Member[], max: number): number {
-  let count = 0;
-  let bytes = 0;
-  for (const { ops } of members) {
-    for (const op of ops) bytes += op.path.length + (('data' in op && op.data?.length) || 0);
-    if (count === max || (count > 0 && bytes > JOINED_BYTES_MAX)) break;
-    count++;
-  }
-  return count;
-}
+const weightOf = ({ ops }: Member): number =>
+  ops.reduce((sum, op) => sum + op.path.length + (('data' in op && op.data?.length) || 0), 0);
 
 /** Returns the other members. */
 function dropFutile(members: readonly Member[]): Member[] {
