@@ -211,7 +211,8 @@ export class Shell implements ShellAccess, AsyncDisposable {
     const onIdentity = (identity: Identity) => {
       this.#identities = [...this.#identities, identity];
     };
-    return command.run(typed, { zookeeper, watcher: this.#watcher, readInput, onIdentity });
+    const { frameBytesMax } = this.#options;
+    return command.run(typed, { zookeeper, frameBytesMax, watcher: this.#watcher, readInput, onIdentity });
   }
 
   /** A request fails with the next failed connection attempt, so give each untried host a turn first. */

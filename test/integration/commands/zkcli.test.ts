@@ -183,6 +183,16 @@ describe('for scripts, zkcli', () => {
     expect(writes.count).toBe(transactions);
   });
 
+  it('deletes a tree within a low limit of requests', async () => {
+    await using client = await connect(server.connectString);
+    for (let i = 0; i < 100; i++) await client.create(`/long-chroot/t/${i}`, { parents: true });
+    expect(
+      await start('-server', `${server.connectString}/long-chroot`, '--frame-bytes-max', '1024', 'deleteall', '/t')
+        .ended,
+    ).toBe(0);
+    await client.delete('/long-chroot');
+  });
+
   it('takes commands in the encodings that editors and shells write', async () => {
     const lines = 'create /größe x\r\nget /größe';
     const marked = [Buffer.from(`\ufeff${lines}`), Buffer.from(`\ufeff${lines}`, 'utf16le')];

@@ -28,7 +28,7 @@ export interface Identity {
 }
 
 /** What commands of a session work with. */
-export interface SessionAccess {
+export interface SessionAccess extends Pick<ShellOptions, 'frameBytesMax'> {
   readonly zookeeper: ZooKeeper;
   /** The shell's only watcher. It prints each event. */
   readonly watcher: Watcher;

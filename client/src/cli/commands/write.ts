@@ -1,6 +1,7 @@
 /** The commands that change znodes: `create`, `set`, `delete`, `deleteall`. */
 import { readFile } from 'node:fs/promises';
 import { CreateMode } from 'zookeeper-protocol-ts';
+import { parseConnectString } from '../../session/connect-string.ts';
 import type { ZooKeeper } from '../../zookeeper/zookeeper.ts';
 import { parseAcl } from './acl-text.ts';
 import { type Commands, firstWord, type SessionAccess, versionFlag, wholeNumber } from './command.ts';
@@ -65,12 +66,17 @@ export const writeCommands: Commands = {
     usage: 'path [-b batch size]',
     flags: { b: 'value' },
     words: { min: 1, max: 1 },
-    async run(typed, { zookeeper }) {
+    async run(typed, { zookeeper, frameBytesMax = Infinity }) {
       const path = firstWord(typed);
       const batchSize = wholeNumber(typed.flags.get('b') ?? String(BATCH_SIZE), '-b argument must be an int value');
       if (batchSize < 1) throw new CommandError('-b argument must be at least 1');
       const subtree = await readSubtree(zookeeper, path);
-      const areAllGone = await deleteInBatches(zookeeper, [...subtree.keys()].reverse(), batchSize);
+      const batches = toBatches([...subtree.keys()].reverse(), {
+        size: batchSize,
+        bytesMax: Math.min(BATCH_BYTES_MAX, frameBytesMax - HEADER_BYTES),
+        chroot: parseConnectString(zookeeper.connectString).chroot,
+      });
+      const areAllGone = await deleteInBatches(zookeeper, batches);
       if (!areAllGone) throw new CommandError('Failed to delete some node(s) in the subtree!');
       return { json: { path, deleted: subtree.size } };
     },
@@ -100,17 +106,20 @@ const BATCHES_IN_FLIGHT_MAX = 10;
  */
 const BATCH_BYTES_MAX = 512 * 1024;
 
-function toBatches(paths: readonly string[], size: number): string[][] {
+function toBatches(
+  paths: readonly string[],
+  { size, bytesMax, chroot }: { size: number; bytesMax: number; chroot: string },
+): string[][] {
   const batches: string[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const path of paths) {
-    bytes += Buffer.byteLength(path) + DELETE_BYTES;
+    bytes += Buffer.byteLength(chroot + path) + DELETE_BYTES;
     const batch = batches.at(-1);
-    if (batch !== undefined && batch.length < size && bytes <= BATCH_BYTES_MAX) {
+    if (batch !== undefined && batch.length < size && bytes <= bytesMax) {
       batch.push(path);
     } else {
       batches.push([path]);
-      bytes = Buffer.byteLength(path) + DELETE_BYTES;
+      bytes = Buffer.byteLength(chroot + path) + DELETE_BYTES;
     }
   }
   return batches;
@@ -118,10 +127,11 @@ function toBatches(paths: readonly string[], size: number): string[][] {
 
 /** The size of a delete in a transaction, without its path. */
 const DELETE_BYTES = 17;
+/** The size of a transaction without operations. */
+const HEADER_BYTES = 17;
 
 /** Deletes from the leaves up, one transaction per batch. Sends no further batches after a failure. */
-async function deleteInBatches(zookeeper: ZooKeeper, leavesFirst: readonly string[], size: number): Promise<boolean> {
-  const batches = toBatches(leavesFirst, size);
+async function deleteInBatches(zookeeper: ZooKeeper, batches: readonly string[][]): Promise<boolean> {
   for (let at = 0; at < batches.length; at += BATCHES_IN_FLIGHT_MAX) {
     const underWay = batches
       .slice(at, at + BATCHES_IN_FLIGHT_MAX)
