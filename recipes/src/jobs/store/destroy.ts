@@ -6,6 +6,7 @@
  */
 import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
+import { toBatches, toGroups } from '../../requests/batches.ts';
 import { childrenOf } from '../../requests/listing.ts';
 import { Reader } from '../../requests/reader.ts';
 import { deleteOp, isDestroyed, JobLayout, toDestroyedHead, writeOp } from './layout.ts';
@@ -58,7 +59,14 @@ interface Deletion {
 /** Deletes what it can while producers of earlier versions go on adding. False if another client deletes too. */
 async function deleteTrees(deletion: Deletion, paths: readonly string[]): Promise<boolean> {
   const { client, marked } = deletion;
-  for (const batch of toBatches(paths)) {
+  const limits = {
+    opsOf: (path: string) => [deleteOp(path)],
+    besides: [marked],
+    countMax: DELETES_MAX,
+    weightOf: (path: string) => Buffer.byteLength(path),
+    weightMax: DELETES_BYTES_MAX,
+  };
+  for (const batch of toBatches(client, paths, limits)) {
     const ops = [marked, ...batch.map(deleteOp)];
     // Most znodes have no children.
     let refusal = await apply(client, ops);
@@ -77,9 +85,10 @@ async function deleteTrees(deletion: Deletion, paths: readonly string[]): Promis
 
 async function deleteChildren(deletion: Deletion, folders: readonly string[]): Promise<boolean> {
   const { client } = deletion;
-  const sizes = await Promise.all(folders.map(async (path) => (await client.checkExists(path))?.numChildren ?? 0));
-  for (const group of groupsOf(folders, sizes)) {
-    const listing = group.map(async (path) => (await childrenOf(client, path)).map((name) => `${path}/${name}`));
+  const measuring = folders.map(async (path) => ({ path, size: (await client.checkExists(path))?.numChildren ?? 0 }));
+  const filled = (await Promise.all(measuring)).filter(({ size }) => size > 0);
+  for (const group of toGroups(filled, DELETES_MAX, ({ size }) => size)) {
+    const listing = group.map(async ({ path }) => (await childrenOf(client, path)).map((name) => `${path}/${name}`));
     if (!(await deleteTrees(deletion, (await Promise.all(listing)).flat()))) return false;
   }
   return true;
@@ -91,28 +100,4 @@ async function apply(client: CuratorFramework, ops: readonly TransactionOp[]): P
   if (outcome.kind === 'applied') return undefined;
   if (!hasCode(outcome.error, 'NO_NODE', 'NOT_EMPTY', 'BAD_VERSION')) throw outcome.error;
   return outcome.code;
-}
-
-function* toBatches(paths: readonly string[]): Generator<string[]> {
-  for (let from = 0, to = 0; from < paths.length; from = to) {
-    for (let bytes = 0; to < paths.length && to - from < DELETES_MAX && bytes < DELETES_BYTES_MAX; to++)
-      bytes += Buffer.byteLength(paths[to] as string);
-    yield paths.slice(from, to);
-  }
-}
-
-/** The folders that have children, in groups of about one batch of them. */
-function* groupsOf(folders: readonly string[], sizes: readonly number[]): Generator<string[]> {
-  let [group, names]: [string[], number] = [[], 0];
-  for (const [index, folder] of folders.entries()) {
-    const size = sizes[index] ?? 0;
-    if (size === 0) continue;
-    if (names + size > DELETES_MAX && group.length > 0) {
-      yield group;
-      [group, names] = [[], 0];
-    }
-    group.push(folder);
-    names += size;
-  }
-  if (group.length > 0) yield group;
 }
