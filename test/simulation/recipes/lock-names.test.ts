@@ -168,6 +168,42 @@ describe('the callers of one client', () => {
   });
 });
 
+describe('a call that may not wait', () => {
+  const release = (held) => held?.release().then(() => true) ?? false;
+  const TRIES = {
+    ifAvailable: (client) => lockManager(client, '/locks').request('a', { ifAvailable: true }, Boolean),
+    'a list': (client) => lockManager(client, '/locks').request(['b', 'a'], { ifAvailable: true }, Boolean),
+    'a mutex': (client) => new InterProcessMutex(client, '/locks/a').tryAcquire().then(release),
+    'a read lock': (client) => new InterProcessReadWriteLock(client, '/locks/a').readLock.tryAcquire().then(release),
+    'a new view of the client': (client) => client.withSession((scope) => TRIES.ifAvailable(scope.client)),
+  };
+
+  it.each(Object.entries(TRIES))(
+    'writes nothing while the lock stays taken, and then gets it: %s',
+    async (_, attempt) => {
+      const { run, hold, requestsOf } = await start();
+      const free = await hold('a');
+      const call = () => attempt(run.client);
+      expect(await run.perform(call)).toBe(false);
+      const { lastZxid } = run.server.database;
+      expect([await run.perform(call), run.server.database.lastZxid]).toEqual([false, lastZxid]);
+      await free();
+      expect(await run.perform(call)).toBe(true);
+      expect(await requestsOf(call)).toBeLessThanOrEqual(4);
+    },
+  );
+
+  it('shares a lock with readers, although a writer refused it before', async () => {
+    const { run, locks, hold } = await start();
+    const attempt = (mode) => locks.request('a', { mode, ifAvailable: true }, Boolean);
+    const both = async () => [await attempt('exclusive'), await attempt('shared')];
+    const free = await hold('a');
+    expect(await run.perform(both)).toEqual([false, false]);
+    await free();
+    expect(await run.perform(() => locks.request('a', { mode: 'shared' }, both))).toEqual([false, true]);
+  });
+});
+
 describe('a list', () => {
   it.each([
     ['an array', ['a', 'b']],
