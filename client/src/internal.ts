@@ -54,7 +54,7 @@ export {
 } from './events/listenable.ts';
 export { describeFailure, readFailure } from './failure.ts';
 export { toFailureEntry } from './failure-line.ts';
-export { failsAllWrites, isOutage, isSessionOver, isTransient } from './failure-table.ts';
+export { failsAllWrites, isOutage, isRefused, isSessionOver, isTransient } from './failure-table.ts';
 export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
 export { closeAtExit } from './framework/close-at-exit.ts';
 export { getOrCreate } from './get-or-create.ts';

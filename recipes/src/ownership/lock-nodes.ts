@@ -30,6 +30,8 @@ export interface LockNodesOptions
    * downgrade or make a `transaction`: a resent one could still find the znode that was given up.
    */
   readonly handsOver?: boolean | undefined;
+  /** Called each time that its znodes have been created. */
+  readonly onJoined?: (() => void) | undefined;
 }
 
 export interface Call {
@@ -90,6 +92,7 @@ export class LockNodes {
       if (!mayWait && (await this.#isStillTaken(signal))) return done(undefined);
       if (!this.#nodes.every((node) => node.mayJoin())) return SLEEP;
       if (!(await this.#create(signal))) return PAUSE;
+      this.#options.onJoined?.();
     }
     const places = LockNode.takePlaces(this.#nodes, mayWait);
     if (places === 'lost') return this.startOver();

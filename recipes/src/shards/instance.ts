@@ -1,10 +1,10 @@
 /**
- * One instance's part in `shards`. `planner.ts` says which keys it should have, and each of them gets a `KeyOwner`.
+ * One instance's part in `shards`. `assignment.ts` says which keys it should have, and each of them gets a `KeyOwner`.
  *
- *     taking → leaving → stopping → closed
+ *     taking → draining → stopping → closed
  *
  * What must always hold:
- * - The plan only advises. Instances with different plans wait for each other's locks, and never both own a key.
+ * - Plan and claims only advise. Instances that disagree wait for each other's locks, and never both own a key.
  * - A key has at most one `KeyOwner` here. So its runs don't overlap in this instance, even after a lost session.
  * - Keys start and stop in slices, and the event loop turns between them.
  */
@@ -23,8 +23,10 @@ import { RecipeEvents } from '../lifecycle/error-events.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { isCalledFrom, runCallback } from '../ownership/reentrancy.ts';
+import { WaitNotice } from '../ownership/wait-notice.ts';
 import { Waiters } from '../waiting/waiters.ts';
 import { Admission } from './admission.ts';
+import { type Assignment, assign, type Group } from './assignment.ts';
 import { KeyOwner, type KeyScope } from './key-owner.ts';
 import { checkKey, type Keys, toKeys } from './keys.ts';
 import { warnIfTooMany } from './last-survivor.ts';
@@ -37,15 +39,16 @@ import { RunLog, type ShardsEvents } from './run-log.ts';
 const SLICE_KEYS = 100;
 
 /**
- * - `leaving`: a drain has begun. It is no member and starts no work, but work that runs goes on;
+ * - `draining`: it starts no work. It stays a member, so that requests still find the work that runs;
  * - `stopping`: the signals of all work fire.
  */
-type Phase = 'taking' | 'leaving' | 'stopping' | 'closed';
+type Phase = 'taking' | 'draining' | 'stopping' | 'closed';
 
 interface Settings {
   readonly id: string;
   readonly keys: Keys;
   readonly settleMs: number;
+  readonly even: boolean;
   readonly work: (key: string, ownership: Ownership) => unknown;
 }
 
@@ -57,6 +60,7 @@ export class Instance extends Listenable<ShardsEvents> {
   readonly #log: RunLog;
   readonly #scope: KeyScope;
   readonly #planner: Planner;
+  readonly #notice: WaitNotice;
   readonly #leaving = new AbortController();
   readonly #owners = new ChurnMap<string, KeyOwner>();
   /** Resolved when the last `KeyOwner` has ended. */
@@ -65,8 +69,8 @@ export class Instance extends Listenable<ShardsEvents> {
   readonly #closed: Promise<void>;
   #phase: Phase = 'taking';
   #keys: Keys;
-  #plan: Plan = new Map();
-  /** The keys that this instance knows, and that the plan gives it. */
+  #present: { readonly plan: Plan; readonly assignment: Assignment } | undefined;
+  /** The keys of the assignment that this instance still knows. */
   #assigned = new Set<string>();
   /** The keys that may have to start or stop, last first. */
   #unreviewed: string[] = [];
@@ -75,7 +79,7 @@ export class Instance extends Listenable<ShardsEvents> {
   #checkedCount = 0;
 
   /** Starts at once. */
-  constructor(client: CuratorFramework, path: string, { id, keys, settleMs, work }: Settings) {
+  constructor(client: CuratorFramework, path: string, { id, keys, settleMs, even, work }: Settings) {
     super();
     this.id = id;
     this.#client = client;
@@ -83,6 +87,7 @@ export class Instance extends Listenable<ShardsEvents> {
     this.#keys = keys;
     this.#events = new RecipeEvents(client, { recipe: 'shards', path }, ['ownedKeysChanged', 'closed']);
     this.#log = new RunLog(client, this.#events, id);
+    this.#notice = new WaitNotice(client, path);
     const report = (error: unknown): void => this.#events.report(error);
     const { signal } = this.#leaving;
     this.#scope = {
@@ -93,9 +98,19 @@ export class Instance extends Listenable<ShardsEvents> {
       admission: new Admission(client, path, signal, report),
       log: this.#log,
       work: async (key, ownership) => await runCallback(this, () => work(key, ownership)),
-      isWanted: (key) => this.#assigned.has(key) && client.lifecycle !== 'STOPPED',
+      isWanted: (key) => this.#phase === 'taking' && this.#assigned.has(key) && client.lifecycle !== 'STOPPED',
+      onStanding: () => this.#planner.wake(),
     };
-    this.#planner = new Planner(client, path, { id, settleMs, keys: keys.list, signal, report, onPlan: this.#onPlan });
+    this.#planner = new Planner(client, path, {
+      id,
+      settleMs,
+      even,
+      keys: keys.list,
+      signal,
+      report,
+      onPlan: (planned) => (planned ? this.#log.onPlan(planned, this.#planner.uuid) : this.#dropPlan()),
+      assign: this.#assign,
+    });
     this.#closed = inBackground(() => this.#run());
     void inBackground(() => this.#checkRoom());
   }
@@ -110,14 +125,17 @@ export class Instance extends Listenable<ShardsEvents> {
 
   ownerOf(key: string): string | undefined {
     checkKey('key', key);
-    return this.#plan.get(fingerprintOf(key))?.id;
+    const fingerprint = fingerprintOf(key);
+    const planned = this.#present?.plan.get(fingerprint);
+    return planned && (this.#present?.assignment.owners.get(fingerprint) ?? planned).id;
   }
 
   setKeys(keys: Iterable<string>): void {
-    this.#keys = toKeys(keys);
+    const checked = toKeys(keys);
     if (this.#phase !== 'taking') return;
+    this.#keys = checked;
     this.#planner.setKeys(this.#keys.list);
-    this.#assign();
+    this.#follow();
     void inBackground(() => this.#checkRoom());
   }
 
@@ -143,7 +161,7 @@ export class Instance extends Listenable<ShardsEvents> {
     const leaveDrain = this.#joinDrain();
     await this.#planner.run();
     // The planner also ends with the client.
-    this.#enter('leaving');
+    this.#enter('stopping');
     if (this.#owners.size > 0) await this.#idle.wait(undefined);
     this.#phase = 'closed';
     leaveDrain();
@@ -170,7 +188,7 @@ export class Instance extends Listenable<ShardsEvents> {
     });
     const removeTaker = workload?.addTaker({
       name: `the instance of the shards at ${this.#path}`,
-      stopTaking: () => this.#enter('leaving'),
+      stopTaking: () => this.#enter(this.#present === undefined ? 'stopping' : 'draining'),
     });
     return () => {
       endWork?.();
@@ -178,27 +196,49 @@ export class Instance extends Listenable<ShardsEvents> {
     };
   }
 
-  #enter(phase: 'leaving' | 'stopping'): void {
-    if (this.#phase !== 'taking' && (this.#phase !== 'leaving' || phase === 'leaving')) return;
+  #enter(phase: 'draining' | 'stopping'): void {
+    if (!this.#isMember) return;
     this.#phase = phase;
-    this.#leaving.abort();
-    this.#plan = new Map();
-    this.#assign();
+    if (phase === 'stopping') {
+      this.#leaving.abort();
+      this.#dropPlan();
+    } else {
+      for (const owner of this.#owners.values()) owner.withdraw();
+      this.#planner.wake();
+    }
   }
 
-  readonly #onPlan = (plan: Plan, instances: number): void => {
-    if (this.#phase !== 'taking') return;
-    this.#plan = plan;
-    this.#assign();
-    this.#log.onPlan(instances, plan.size);
+  get #isMember(): boolean {
+    return this.#phase === 'taking' || this.#phase === 'draining';
+  }
+
+  #dropPlan(): void {
+    this.#present = undefined;
+    this.#notice.stop();
+    this.#follow();
+  }
+
+  readonly #assign = (group: Group): Assignment => {
+    this.#leaving.signal.throwIfAborted();
+    const own = {
+      uuid: this.#planner.uuid,
+      keys: this.#keys.fingerprints,
+      isDraining: this.#phase === 'draining',
+      standingOf: (key: string) => this.#owners.get(key)?.standing,
+    };
+    const assignment = assign(group, own, this.#present?.assignment);
+    this.#present = { plan: group.plan, assignment };
+    const { heldUpBy } = assignment;
+    if (heldUpBy === undefined) this.#notice.stop();
+    else this.#notice.waitFor(() => `the instance ${JSON.stringify(heldUpBy.id)}, which has keys and does not answer`);
+    this.#follow();
+    return assignment;
   };
 
-  /** Follows a change of the plan, the keys or the phase. */
-  #assign(): void {
-    const { uuid } = this.#planner;
-    const assigned = new Set<string>();
-    for (const [key, fingerprint] of this.#keys.fingerprints)
-      if (this.#plan.get(fingerprint)?.uuid === uuid) assigned.add(key);
+  /** Follows a change of the assignment or the keys. */
+  #follow(): void {
+    const known = this.#keys.fingerprints;
+    const assigned = new Set([...(this.#present?.assignment.keys ?? [])].filter((key) => known.has(key)));
     this.#assigned = assigned;
     this.#log.onAssigned(assigned.size);
     // Keys stop first, because other instances wait for them.
@@ -217,10 +257,8 @@ export class Instance extends Listenable<ShardsEvents> {
 
   #review(key: string): void {
     const owner = this.#owners.get(key);
-    if (this.#scope.isWanted(key)) {
-      if (owner === undefined) void inBackground(() => this.#own(key));
-    } else if (this.#phase === 'leaving') owner?.withdraw();
-    else owner?.stop();
+    if (!this.#assigned.has(key)) owner?.stop();
+    else if (owner === undefined && this.#scope.isWanted(key)) void inBackground(() => this.#own(key));
   }
 
   async #own(key: string): Promise<void> {
@@ -228,6 +266,7 @@ export class Instance extends Listenable<ShardsEvents> {
     this.#owners.set(key, owner);
     await owner.run();
     this.#owners.delete(key);
+    if (this.#assigned.has(key)) this.#planner.wake();
     // The key may have come back while its work was stopping.
     this.#review(key);
     if (this.#owners.size === 0) this.#idle.resolve();

@@ -24,20 +24,30 @@ export interface KeyScope {
   readonly work: (key: string, ownership: Ownership) => Promise<unknown>;
   /** Whether work for this key may begin now. */
   readonly isWanted: (key: string) => boolean;
+  /** Called when the {@link Standing} of a key has changed. */
+  readonly onStanding: () => void;
   readonly report: (error: unknown) => void;
 }
+
+/** How its last request for the lock went. It stays `joined` in the pause between two runs, so the key stays here. */
+export type Standing = 'asking' | 'joined' | 'refused';
 
 export class KeyOwner {
   readonly #scope: KeyScope;
   readonly #key: string;
   readonly #withdrawn = new AbortController();
   readonly #pauses = new GrowingPause();
+  #standing: Standing = 'asking';
   /** Present while the work runs. */
   #ownership: Ownership | undefined;
 
   constructor(scope: KeyScope, key: string) {
     this.#scope = scope;
     this.#key = key;
+  }
+
+  get standing(): Standing {
+    return this.#standing;
   }
 
   /** Resolves when it has given the key up. Never rejects. */
@@ -52,6 +62,7 @@ export class KeyOwner {
       id,
       data: id,
       report,
+      onJoined: () => this.#note('joined'),
     } as const;
     while (this.#isWanted) {
       await admission.wait();
@@ -61,6 +72,7 @@ export class KeyOwner {
       try {
         mustPause = await this.#work(await contender.acquire({ signal }));
       } catch (error) {
+        this.#note('refused');
         mustPause = !hasCode(error, 'EPHEMERAL_LIMIT');
         if (!mustPause) admission.onFull(error);
         else if (error !== signal.reason && !hasCode(error, 'CLIENT_CLOSED')) report(error);
@@ -84,6 +96,12 @@ export class KeyOwner {
   /** Passes the key on, although its work may not have returned. */
   giveUp(): Promise<void> | undefined {
     return this.#ownership?.release();
+  }
+
+  #note(standing: Standing): void {
+    if (standing === this.#standing || !this.#isWanted) return;
+    this.#standing = standing;
+    this.#scope.onStanding();
   }
 
   get #isWanted(): boolean {

@@ -4,13 +4,16 @@
  *
  *     <path>                  {"shards":1}; a write to it tells all instances to plan now
  *       members/<member>      ephemeral, one for each instance; its data is the instance's key list
+ *       claims/<claim>        ephemeral, one for each instance; its data lists the keys in whose lines it stands
  *       keys/<key>            a container, with the znodes of a write lock; they store the instance's id
  *
  *     member   = uuid "_" session "_" list "_" id    ; the session in hex; id and key as in `znode-names.ts`
+ *     claim    = uuid "_" session "_" list "_" roster [ "-draining" ]
  *     list     = count "-" 12HEX                     ; equal for equal key lists, so each is read only once
  *     key-list = *fingerprint                        ; 6 bytes each, big-endian, ascending, none twice
  *
- * A member's znode never changes. An instance with new keys or a new session replaces it in one transaction.
+ * A member's znode never changes, nor does a claim. An instance replaces them in one transaction each. Instances of 0.2.0
+ * neither store nor read claims.
  */
 import { joinPath, type SessionId } from 'zookeeper-client-ts';
 import { fromZnodeName, toZnodeName } from '../children/znode-names.ts';
@@ -24,6 +27,7 @@ const FINGERPRINT_BYTES = 6;
 export const KEYS_MAX = 100_000;
 
 export const membersPathOf = (path: string): string => joinPath(path, 'members');
+export const claimsPathOf = (path: string): string => joinPath(path, 'claims');
 export const keysPathOf = (path: string): string => joinPath(path, 'keys');
 export const lockPathOf = (path: string, key: string): string => joinPath(keysPathOf(path), toZnodeName(key));
 
@@ -53,7 +57,34 @@ export function fromMemberName(name: string): Member | undefined {
   return uuid === undefined || list === undefined || id === undefined ? undefined : { uuid, list, id };
 }
 
-/** The keys that an instance knows. Keys with equal fingerprints count as one, and go to the same instance. */
+/** Where the version stands in a UUID. */
+const VERSION_AT = 14;
+
+/** A member asks for even shares with a UUID of version 8, which RFC 9562 leaves to applications. */
+export const toEvenUuid = (uuid: string): string => `${uuid.slice(0, VERSION_AT)}8${uuid.slice(VERSION_AT + 1)}`;
+export const wantsEven = ({ uuid }: Pick<Member, 'uuid'>): boolean => uuid[VERSION_AT] === '8';
+
+/** What an instance says of its locks. */
+export interface Claim {
+  readonly keys: KeyList;
+  /** The {@link toRosterName} of its plan. It shows that the instance was alive after those members had joined. */
+  readonly roster: string;
+  /** Whether it takes no more keys. */
+  readonly isDraining: boolean;
+}
+
+export const toRosterName = (members: readonly Member[]): string =>
+  fingerprintOf(members.map(({ uuid }) => uuid).join()).toString(16);
+
+/** A claim's name has this where a member's has its id. */
+export const toClaimLabel = ({ roster, isDraining }: Claim): string => (isDraining ? `${roster}-draining` : roster);
+
+export function fromClaimLabel(label: string): Omit<Claim, 'keys'> {
+  const [roster = '', ...flags] = label.split('-');
+  return { roster, isDraining: flags.includes('draining') };
+}
+
+/** The keys that an instance knows or claims. Keys with equal fingerprints count as one, and go to the same instance. */
 export interface KeyList {
   readonly name: string;
   /** Ascending, none twice. */
@@ -73,6 +104,17 @@ export function toKeyList(given: Iterable<number>): KeyList {
     data.writeUIntBE(each, index * FINGERPRINT_BYTES, FINGERPRINT_BYTES);
   const digest = fingerprintOf(data.toString('latin1'));
   return { name: `${fingerprints.length}-${digest.toString(16).padStart(12, '0')}`, fingerprints, data };
+}
+
+export function hasKey(list: KeyList | undefined, key: number): boolean {
+  const keys = list?.fingerprints ?? [];
+  let low = 0;
+  for (let high = keys.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if ((keys[middle] ?? 0) < key) low = middle + 1;
+    else high = middle;
+  }
+  return keys[low] === key;
 }
 
 /** Reads the data of a member's znode. It is intact if the result has the name that the znode's name says. */

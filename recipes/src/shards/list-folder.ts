@@ -96,7 +96,10 @@ export class ListFolder {
     this.#ownNames.add(name);
     this.doubt();
     const outcome = await tryTransaction(this.#client, ops, { signal: this.#options.signal });
-    if (outcome.kind === 'refused' && outcome.code !== 'NO_NODE' && outcome.code !== 'NODE_EXISTS') throw outcome.error;
+    if (outcome.kind !== 'refused' || outcome.code === 'NO_NODE' || outcome.code === 'NODE_EXISTS') return;
+    // Its deletion would be refused too, so find out that it is not there.
+    await this.list();
+    throw outcome.error;
   }
 
   /** Deletes our znodes, now or after an outage, and stops watching. Never rejects. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { toKeys } from './keys.ts';
-import { fingerprintOf, fromMemberName, readKeyList, versionOf } from './layout.ts';
+import { fingerprintOf, fromMemberName, readKeyList, toEvenUuid, versionOf } from './layout.ts';
 import { planOf } from './plan.ts';
 
 const keysOf = (count: number, prefix = 'tenant') => Array.from({ length: count }, (_, index) => `${prefix}-${index}`);
@@ -50,6 +50,27 @@ describe('a plan', () => {
   });
 });
 
+const evenIds = (count: number) => keysOf(count, 'an instance with even').map(toEvenUuid);
+
+describe('an even plan', () => {
+  it('has shares that differ by at most one key', () => {
+    for (const keyCount of [1, 3, 4, 5, 12, 19, 20, 21, 64, 1000]) {
+      for (let instances = 1; instances <= 21; instances++) {
+        const owners = among(evenIds(instances), keysOf(keyCount));
+        const shares = evenIds(instances).map((id) => shareOf(owners, id));
+        const mean = keyCount / instances;
+        expect([Math.min(...shares), Math.max(...shares)]).toEqual([Math.floor(mean), Math.ceil(mean)]);
+      }
+    }
+  });
+
+  it('gives each key to an instance that knows it', () => {
+    const lists = [keysOf(60), [...keysOf(40), ...keysOf(200, 'new')], ['tenant-1'], []];
+    const known = Object.fromEntries(evenIds(4).map((id, index) => [id, lists[index] ?? []]));
+    expect([...plan(known)].filter(([key, id = '']) => !known[id]?.includes(key))).toEqual([]);
+  });
+});
+
 // Instances of different versions must agree on all of this. A change needs a new version of the layout.
 describe('layout 1', () => {
   it('has these fingerprints and key lists', () => {
@@ -78,6 +99,16 @@ describe('layout 1', () => {
     );
     expect([...plan({ a: keysOf(8), b: keysOf(30), c: keysOf(16) }).values()].join('')).toMatchInlineSnapshot(
       `"cbbcabaabccbcbccbbbbbbbbbbbbbb"`,
+    );
+  });
+
+  it('has this even plan, and the usual one if a member does not ask for it', () => {
+    const [ids, keys] = [evenIds(10), keysOf(43)];
+    const known = Object.fromEntries(ids.map((id) => [id, keys]));
+    const toText = (owners: Map<string, string | undefined>) => [...owners.values()].map((id) => id?.at(-1)).join('');
+    expect(toText(plan(known))).toMatchInlineSnapshot(`"7879031612763053297944208421068856538419527"`);
+    expect(toText(plan({ ...known, router: [] }))).toMatchInlineSnapshot(
+      `"7879031632562058367974204424068856538459027"`,
     );
   });
 

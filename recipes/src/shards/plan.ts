@@ -7,8 +7,9 @@
  * What must always hold:
  * - Each key that some instance knows goes to one that knows it, even if all of those are full.
  * - The plan depends only on the members and their keys, so all instances compute the same. It is part of the layout.
+ * - For that reason the shares are even only if all members ask for it.
  */
-import { fingerprintOf, type KeyList, type Member, mix } from './layout.ts';
+import { fingerprintOf, type KeyList, type Member, mix, wantsEven } from './layout.ts';
 
 /** A key's fingerprint → the instance that should own it. */
 export type Plan = ReadonlyMap<number, Member>;
@@ -32,20 +33,24 @@ type Candidates = readonly Share[];
 
 /** @param members sorted by uuid @param lists by name. A member whose list is missing gets no keys. */
 export function planOf(members: readonly Member[], lists: ReadonlyMap<string, KeyList>): Plan {
-  const shares = members.map((member): Share => ({ member, seed: fingerprintOf(member.uuid) | 0, mean: 0, keys: [] }));
+  const shares = members.map((member): Share => ({ member, seed: seedOf(member), mean: 0, keys: [] }));
   const candidatesOf = toCandidates(shares, lists);
   addMeans(candidatesOf.values());
   const plan = new Map<number, Member>();
+  const unplaced = [...candidatesOf.keys()];
   const offer = (key: number, scoreLimit: number): void => {
     const candidates = candidatesOf.get(key) ?? [];
     const next = bestOf(key, candidates, scoreLimit);
-    next?.keys.push(key);
+    (next?.keys ?? unplaced).push(key);
     const share = next ?? bestOf(key, candidates, SCORE_LIMIT);
     if (share !== undefined) plan.set(key, share.member);
   };
-  for (const key of candidatesOf.keys()) offer(key, SCORE_LIMIT);
-  for (let full = shares.find(isOverCap); full !== undefined; full = shares.find(isOverCap))
-    for (const key of takeSurplus(full)) offer(key, scoreOf(key, full));
+  for (const capOf of members.every(wantsEven) ? EVEN_CAPS : [roomyCapOf]) {
+    const isOverCap = (share: Share): boolean => share.keys.length > capOf(share);
+    for (const key of unplaced.splice(0)) offer(key, SCORE_LIMIT);
+    for (let full = shares.find(isOverCap); full !== undefined; full = shares.find(isOverCap))
+      for (const key of takeSurplus(full, capOf(full))) offer(key, scoreOf(key, full.seed));
+  }
   return plan;
 }
 
@@ -71,21 +76,24 @@ function addMeans(ofEachKey: Iterable<Candidates>): void {
 }
 
 /** There is always room to spare. With exactly one key for each of 20 instances, a join would move half of them. */
-const capOf = ({ mean }: Share): number => Math.floor(Math.max(mean * CAP_FACTOR, mean + 1) + ROUNDING);
+const roomyCapOf = ({ mean }: Share): number => Math.floor(Math.max(mean * CAP_FACTOR, mean + 1) + ROUNDING);
 
-const isOverCap = (share: Share): boolean => share.keys.length > capOf(share);
+/** Each share is filled to the mean, rounded down. Only then may it get one of the remaining keys. */
+const EVEN_CAPS = [0, 1].map((extra) => (share: Share) => Math.floor(share.mean + ROUNDING) + extra);
 
-const takeSurplus = (share: Share): number[] =>
-  share.keys.sort((a, b) => scoreOf(b, share) - scoreOf(a, share) || a - b).splice(capOf(share));
+const takeSurplus = ({ keys, seed }: Share, cap: number): number[] =>
+  keys.sort((a, b) => scoreOf(b, seed) - scoreOf(a, seed) || a - b).splice(cap);
 
-const scoreOf = (key: number, { seed }: Share): number => mix(mix(key ^ seed) + seed);
+export const seedOf = ({ uuid }: Member): number => fingerprintOf(uuid) | 0;
+
+export const scoreOf = (key: number, seed: number): number => mix(mix(key ^ seed) + seed);
 
 /** The candidate with the highest score below the limit. */
 function bestOf(key: number, candidates: Candidates, scoreLimit: number): Share | undefined {
   let best: Share | undefined;
   let bestScore = -1;
   for (const share of candidates) {
-    const score = scoreOf(key, share);
+    const score = scoreOf(key, share.seed);
     if (score <= bestScore || score >= scoreLimit) continue;
     best = share;
     bestScore = score;

@@ -1,31 +1,39 @@
 /**
- * Keeps one instance among the members, and decides when it makes a new plan.
+ * Keeps one instance among the members, and decides when it makes a new plan, and when it looks at the claims.
  *
  * What must always hold:
  * - When a member has gone, all plan at once, because its keys have no owner.
  * - Any other change waits for the settling time, so that changes that come together move a key only once. The first
- *   instance whose time is up writes to the head, and all plan then. So the next owner asks when the last one stops.
+ *   instance whose time is up writes to the head, and all plan then.
  * - When nothing changes any more, all plans are made from the same members, and so are equal.
  */
 import { type CuratorFramework, hasCode, type Zxid } from 'zookeeper-client-ts';
 import { randomUuid } from 'zookeeper-client-ts/internal';
 import { AGAIN, LONG_PAUSE, type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
-import type { KeyList } from './layout.ts';
+import type { Assignment, Group, Planned } from './assignment.ts';
+import { Claims } from './claims.ts';
+import { type KeyList, toEvenUuid, toRosterName } from './layout.ts';
 import type { Listed } from './list-folder.ts';
-import { type Plan, planOf } from './plan.ts';
+import { planOf } from './plan.ts';
 import { Roster, type View } from './roster.ts';
 
 /** Keys that change all the time are stored no more often than this. */
 const PUBLISH_INTERVAL_MS = 100;
+/** A key that nobody claims waits so long for each better instance, and for two of its reviews. */
+const PATIENCE_MS = 1_000;
 const NEVER = Number.POSITIVE_INFINITY;
+const NO_PLAN: Planned = { plan: new Map(), members: [], lists: new Map(), roster: toRosterName([]) };
 
 export interface PlannerOptions {
   readonly id: string;
   readonly settleMs: number;
+  readonly even: boolean;
   readonly keys: KeyList;
   /** Makes the instance leave. */
   readonly signal: AbortSignal;
-  readonly onPlan: (plan: Plan, instances: number) => void;
+  /** Gets undefined while the path holds something else. */
+  readonly onPlan: (planned: Planned | undefined) => void;
+  readonly assign: (group: Group) => Assignment;
   readonly report: (error: unknown) => void;
 }
 
@@ -35,23 +43,32 @@ export class Planner {
   readonly #options: PlannerOptions;
   readonly #loop: RecipeLoop;
   readonly #roster: Roster;
+  readonly #claims: Claims;
   #keys: KeyList;
   #publishedAt = Number.NEGATIVE_INFINITY;
   /** What the last step saw. */
   #seen: { readonly head: Zxid; readonly uuids: readonly string[] } | undefined;
-  /** The members of the present plan, as {@link summaryOf} gives them. */
-  #planned = '';
+  #planned = NO_PLAN;
+  /** The claims are not reviewed before `earliestAt`. At `nextTurnAt` they are, also without an event. */
+  #nextReview = { earliestAt: Number.NEGATIVE_INFINITY, nextTurnAt: NEVER };
   /** Present while the members differ from those of the plan: when to plan, and whether the others must be told. */
   #due: { readonly at: number; readonly tellsOthers: boolean } | undefined;
 
   constructor(client: CuratorFramework, path: string, options: PlannerOptions) {
     const { signal, report } = options;
-    this.uuid = randomUuid(client.random);
+    this.uuid = options.even ? toEvenUuid(randomUuid(client.random)) : randomUuid(client.random);
     this.#client = client;
     this.#options = options;
     this.#keys = options.keys;
     this.#loop = new RecipeLoop(client, path);
-    this.#roster = new Roster(client, path, { uuid: this.uuid, signal, report, onChange: this.#loop.wake });
+    const shared = { uuid: this.uuid, signal, report, onChange: this.#loop.wake };
+    this.#roster = new Roster(client, path, shared);
+    this.#claims = new Claims(client, path, shared);
+  }
+
+  /** Causes another call of `assign`. */
+  wake(): void {
+    this.#loop.wake();
   }
 
   setKeys(keys: KeyList): void {
@@ -67,7 +84,7 @@ export class Planner {
     } catch (error) {
       if (error !== signal.reason && !hasCode(error, 'CLIENT_CLOSED')) report(error);
     }
-    await this.#roster.leave();
+    await Promise.all([this.#roster.leave(), this.#claims.folder.withdraw()]);
   }
 
   async #step(): Promise<Next<never>> {
@@ -84,13 +101,33 @@ export class Planner {
     const publishAt = this.#roster.members.shows(this.#keys, this.#options.id)
       ? NEVER
       : this.#publishedAt + PUBLISH_INTERVAL_MS;
+    const isJoining = !view.members.some(({ uuid }) => uuid === this.uuid);
+    const mayReview = isJoining || this.#nextReview.earliestAt <= clock.now();
+    if (mayReview && !(await this.#review())) return AGAIN;
     if (publishAt <= clock.now()) {
       this.#publishedAt = clock.now();
       await this.#roster.members.publish(this.#keys, this.#options.id);
       return AGAIN;
     }
-    const wakeAt = Math.min(this.#due?.at ?? NEVER, publishAt);
+    const { earliestAt, nextTurnAt } = this.#nextReview;
+    const wakeAt = Math.min(this.#due?.at ?? NEVER, publishAt, mayReview ? nextTurnAt : earliestAt);
     return wakeAt === NEVER ? SLEEP : sleepFor(Math.max(Math.ceil(wakeAt - clock.now()), 0));
+  }
+
+  /** Lets the instance choose its keys, and stores its claim. False if the members must be read again first. */
+  async #review(): Promise<boolean> {
+    const { clock } = this.#client;
+    const askedAt = clock.now();
+    // A timer may fire before the events that came while this process was held up.
+    if (this.#nextReview.nextTurnAt <= askedAt) this.#claims.folder.doubt();
+    const claims = await this.#claims.read();
+    if (claims === undefined) return false;
+    const intervalMs = reviewIntervalMsOf(this.#planned);
+    const times = { askedAt, now: clock.now(), patienceMs: PATIENCE_MS + 2 * intervalMs };
+    const { claim, nextTurnAt } = this.#options.assign({ ...this.#planned, claims, ...times });
+    this.#nextReview = { earliestAt: clock.now() + intervalMs, nextTurnAt };
+    await this.#claims.publish(claim);
+    return true;
   }
 
   /** Sets the time of the next plan. */
@@ -100,7 +137,7 @@ export class Planner {
     this.#seen = { head: head.mzxid, uuids: [...uuids] };
     const isUrgent = seen?.head !== head.mzxid || seen.uuids.some((uuid) => !uuids.has(uuid));
     const now = this.#client.clock.now();
-    if (summaryOf(members) === this.#planned) this.#due = undefined;
+    if (summaryOf(members) === summaryOf(this.#planned.members)) this.#due = undefined;
     else if (isUrgent) this.#due = { at: now, tellsOthers: false };
     else this.#due ??= { at: now + this.#options.settleMs, tellsOthers: true };
   }
@@ -109,9 +146,11 @@ export class Planner {
   async #plan(members: readonly Listed[]): Promise<boolean> {
     const { lists, isWhole } = await this.#roster.members.readLists(members, this.#keys);
     if (!isWhole) return false;
-    this.#planned = summaryOf(members);
+    this.#planned = { plan: planOf(members, lists), members, lists, roster: toRosterName(members) };
+    this.#nextReview.earliestAt = Number.NEGATIVE_INFINITY;
+    this.#claims.retry();
     this.#due = undefined;
-    this.#options.onPlan(planOf(members, lists), members.length);
+    this.#options.onPlan(this.#planned);
     return true;
   }
 
@@ -120,10 +159,15 @@ export class Planner {
     if (this.#seen?.head === head.mzxid) return SLEEP;
     this.#seen = { head: head.mzxid, uuids: [] };
     this.#options.report(error);
-    await Promise.all([this.#plan([]), this.#roster.members.withdraw()]);
+    this.#planned = NO_PLAN;
+    this.#options.onPlan(undefined);
+    await Promise.all([this.#roster.members.withdraw(), this.#claims.folder.withdraw()]);
     return SLEEP;
   }
 }
 
+/** A review walks all keys, and each member reads what it stores. */
+const reviewIntervalMsOf = ({ plan, members }: Planned): number => 10 + plan.size / 200 + members.length;
+
 /** All that a plan depends on. A member's new session changes nothing. */
-const summaryOf = (members: readonly Listed[]): string => members.map(({ uuid, list }) => `${uuid}_${list}`).join();
+const summaryOf = (members: Planned['members']): string => members.map(({ uuid, list }) => `${uuid}_${list}`).join();

@@ -8,6 +8,8 @@ import { type RecipeEvents, toEntry } from '../lifecycle/error-events.ts';
 import { explanations, type OwnershipLostReason } from '../ownership/ownership.ts';
 import { publishShards, type ShardsMessage } from '../telemetry/diagnostics.ts';
 import { SLOW_MS, SlowCalls } from '../waiting/slow-calls.ts';
+import type { Planned } from './assignment.ts';
+import { wantsEven } from './layout.ts';
 
 /**
  * Event name → the arguments of its listeners.
@@ -42,6 +44,8 @@ export class RunLog {
   readonly #running = new ChurnMap<string, boolean>();
   #assigned = 0;
   #owned = 0;
+  /** Whether the last plan was not even, although this instance asks for that. */
+  #isUneven = false;
   /** Kept until the next change, because programs may read it for each request. */
   #snapshot: ReadonlySet<string> | undefined;
   /** What has happened in this turn of the event loop: the keys of each warning. */
@@ -65,9 +69,19 @@ export class RunLog {
     return this.#running.size === 0 ? `the shards at ${path}` : `${toPhrase([...this.#running.keys()])} of ${path}`;
   }
 
-  onPlan(instances: number, keys: number): void {
-    const what = `${this.#id} is to own ${this.#assigned} of ${keys} keys, among ${instances} instances`;
-    this.#client.log('info', () => toEntry(this.#events.name, { what, id: this.#id }));
+  onPlan({ plan, members }: Planned, uuid: string): void {
+    const { name } = this.#events;
+    this.#client.log('info', () => {
+      const share = [...plan.values()].filter((member) => member.uuid === uuid).length;
+      const what = `${this.#id} is to own ${share} of ${plan.size} keys, among ${members.length} instances`;
+      return toEntry(name, { what, id: this.#id });
+    });
+    const uneven = wantsEven({ uuid }) ? members.find((member) => !wantsEven(member)) : undefined;
+    if (uneven !== undefined && !this.#isUneven) {
+      const what = `the shares are not even until all instances have even: true, and ${JSON.stringify(uneven.id)} has not`;
+      this.#client.log('warn', () => toEntry(name, { what }));
+    }
+    this.#isUneven = uneven !== undefined;
   }
 
   onAssigned(count: number): void {

@@ -34,6 +34,11 @@ export interface ShardsOptions {
    * at most an hour. The shortest time of all instances applies. An instance that leaves ends the wait.
    */
   readonly settleMs?: number | undefined;
+  /**
+   * Makes the shares of instances that know the same keys differ by at most one key. More keys then move when an instance
+   * joins or leaves. It applies while all instances have it, also those without keys. Default: false.
+   */
+  readonly even?: boolean | undefined;
 }
 
 /** One instance of {@link shards}. */
@@ -47,7 +52,7 @@ export interface ShardsHandle extends AsyncDisposable {
   /**
    * The `id` of the instance that owns the key or is about to, for routing. It answers from memory, also for keys that
    * only other instances know. During a hand-over or an outage the answer may be wrong, so the receiver must check that it
-   * has the key. Undefined for an unknown key, before the first plan, and once this instance closes or drains.
+   * has the key. Undefined for an unknown key, before the first plan, and once this instance stops its keys.
    * @throws InvalidArgumentError if the key is no text
    */
   ownerOf(key: string): string | undefined;
@@ -79,7 +84,7 @@ export interface ShardsHandle extends AsyncDisposable {
 /** What {@link shards} returns. An object of your own needs only the members of {@link ShardsHandle}. */
 export interface ListenableShardsHandle extends ShardsHandle, Omit<Listenable<ShardsEvents>, 'on'> {}
 
-const OPTIONS = optionNames<keyof ShardsOptions>({ keys: true, id: true, settleMs: true });
+const OPTIONS = optionNames<keyof ShardsOptions>({ keys: true, id: true, settleMs: true, even: 'flag' });
 
 const SETTLE_MS = 500;
 const SETTLE_MS_MAX = 3_600_000;
@@ -92,7 +97,8 @@ const ID_LENGTH_MAX = 256;
  * a higher `ownership.token` than all earlier runs of its key.
  *
  * If the instances know the same keys, no share is more than a quarter above the mean, or one key if that is more.
- * When an instance joins or leaves, few keys move besides its own.
+ * When an instance joins or leaves, few keys move besides its own. An owner gives a key up only to an instance that
+ * waits for it, and a key that nobody takes goes to the next best instance.
  *
  * Work that throws or returns before its signal starts again in the same instance. The pause before that doubles from
  * 100 ms to 30 s, and begins anew after a run of a minute. What the work throws becomes an `error` event, unless it is the
@@ -121,5 +127,5 @@ export function shards(
   checkWhole('settleMs', settleMs, { min: 0, max: SETTLE_MS_MAX });
   if (typeof work !== 'function')
     throw new InvalidArgumentError('work', `a function is needed, not ${nameOfKind(work)}`);
-  return new Instance(client, path, { id, keys: toKeys(options.keys), settleMs, work });
+  return new Instance(client, path, { id, keys: toKeys(options.keys), settleMs, even: Boolean(options.even), work });
 }

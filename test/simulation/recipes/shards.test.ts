@@ -1,6 +1,6 @@
 /** Two instances of `shards`: `a` runs on the client that faults strike, and `b` on the other. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { OPEN_ACL, READ_ACL } from 'zookeeper-client-ts';
+import { CREATOR_ALL_ACL, OPEN_ACL, READ_ACL } from 'zookeeper-client-ts';
 import { workloadOf } from 'zookeeper-client-ts/internal';
 import { type Ownership, type ShardsMessage, type ShardsOptions, shards } from 'zookeeper-recipes-ts';
 import { ownedKeys$ } from 'zookeeper-recipes-ts/rx';
@@ -126,7 +126,7 @@ describe('the keys', () => {
     }
     expect(KEYS.filter((key) => !owners.running.has(key))).toEqual([]);
     await run.perform(() => Promise.all(handles.map((each) => each.close())));
-    expect([locks(), run.childrenAt(`${PATH}/members`)]).toEqual([[], []]);
+    expect([locks(), run.childrenAt(`${PATH}/members`), run.childrenAt(`${PATH}/claims`)]).toEqual([[], [], []]);
     await run.runUntil(() => run.childrenAt(`${PATH}/keys`).length === 0, 100_000);
     expect(run.childrenAt(`${PATH}/keys`)).toEqual([]);
   });
@@ -145,6 +145,74 @@ describe('the keys', () => {
     await run.perform(() => a.close());
     expect(owners.running.size).toBe(0);
   });
+});
+
+describe('an instance that falls silent', () => {
+  it('right after its start gets no key, and no requests', async () => {
+    const { run, owners, start, join } = await stage();
+    const router = await join('router', { keys: [] });
+    await join('b');
+    await start('a');
+    await run.runFor(100);
+    run.world.network.block('c1', 's1');
+    await run.runFor(3000);
+    expect(run.childrenAt(`${PATH}/members`)).toHaveLength(3);
+    expect([owners.keysOf('b').length, owners.starts]).toEqual([12, 12]);
+    expect(KEYS.map((key) => router.ownerOf(key))).toEqual(Array(12).fill('b'));
+  });
+
+  it('leaves new keys to the next best instance, and gets them when it is back', async () => {
+    const { run, owners, join } = await stage();
+    const others = [await join('b', { keys: [] }), await join('c', { keys: [] })];
+    const a = await join('a', { keys: [] });
+    await run.perform(() => a.setKeys(KEYS));
+    await run.runFor(100);
+    run.world.network.block('c1', 's1');
+    await run.performElsewhere(() => others.map((each) => each.setKeys(KEYS)));
+    await run.runFor(1700);
+    expect([owners.running.size, owners.starts, owners.keysOf('a')]).toEqual([12, 12, []]);
+    run.world.network.heal();
+    await run.runFor(15_000);
+    expect([owners.running.size, a.ownedKeys.size > 0, owners.starts]).toEqual([12, true, 12 + a.ownedKeys.size]);
+  });
+
+  it('with keys lets no newcomer take those of others, until its session ends', async () => {
+    const { run, owners, join } = await stage();
+    await join('a');
+    await join('b');
+    const before = owners.keysOf('b');
+    run.world.network.block('c1', 's1');
+    const c = await join('c', { keys: [...KEYS, 'only c'] });
+    await run.runFor(1500);
+    expect([owners.keysOf('b'), owners.keysOf('c')]).toEqual([before, ['only c']]);
+    await run.runFor(20_000);
+    expect([owners.running.size, owners.keysOf('a'), c.ownedKeys.size >= 5]).toEqual([13, [], true]);
+  });
+});
+
+it('an instance whose locks are refused leaves its keys to the others', async () => {
+  const { run, owners, errors, start } = await stage();
+  await run.performElsewhere(async () => {
+    await run.other.zookeeper.addAuth('digest', 'b:secret');
+    await run.other.ensurePath(`${PATH}/keys`);
+    for (const key of KEYS) await run.other.create(`${PATH}/keys/${key}`, { acl: CREATOR_ALL_ACL });
+  });
+  await start('a');
+  await start('b');
+  await run.runFor(2000);
+  expect(owners.keysOf('b').length).toBe(12);
+  await run.runFor(60_000);
+  expect([owners.starts, errors[0]]).toMatchObject([12, { code: 'NO_AUTH' }]);
+});
+
+it('the shares are even once all instances ask for that, and the log names one that does not', async () => {
+  const { run, owners, warnings, join, settle } = await stage();
+  const plain = await join('plain');
+  for (const id of 'abcdef') await join(id, { even: true });
+  expect([owners.running.size, warnings]).toEqual([12, [expect.stringContaining('even: true, and "plain" has not')]]);
+  await run.performElsewhere(() => plain.close());
+  await settle();
+  expect([...'abcdef'].map((id) => owners.keysOf(id).length)).toEqual(Array(6).fill(2));
 });
 
 describe('an idle instance', () => {
@@ -185,6 +253,15 @@ describe('work', () => {
     const pauses = times.slice(1).map((time, index) => Math.floor((time - (times[index] ?? 0)) / 100) * 100);
     expect(pauses).toEqual([100, 200, 400, 800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
     expect(owners.starts).toBe(11 + times.length);
+  });
+
+  it('that keeps failing stays with its instance', async () => {
+    const { run, owners, join } = await stage();
+    await join('a', {}, fail);
+    await join('b');
+    const before = owners.keysOf('b');
+    await run.runFor(60_000);
+    expect([owners.keysOf('b'), before.length < 12]).toEqual([before, true]);
   });
 
   it('that has run for a minute gets the first pause again', async () => {
@@ -258,8 +335,9 @@ describe('a drain', () => {
     const before = owners.keysOf('a');
     await run.perform(() => [workloadOf(run.client)?.stopTaking(undefined), a.setKeys([...KEYS, 'new'])]);
     await run.performElsewhere(() => b.close());
-    await join('c');
+    const c = await join('c');
     expect([owners.keysOf('a'), owners.running.size]).toEqual([before, 12]);
+    for (const key of KEYS) expect([a.ownerOf(key), c.ownerOf(key)]).toEqual(Array(2).fill(owners.running.get(key)));
     await run.perform(() => run.client.drain());
     await settle();
     expect(owners.keysOf('c').length).toBe(12);
@@ -278,7 +356,10 @@ describe('the znodes', () => {
     await join('a', { keys: ['a', 'b/c'], id: 'host:1/a' });
     const session = run.client.sessionId.toString(16);
     const [lock] = run.childrenAt(`${PATH}/keys/b%2Fc`);
-    expect([run.textAt(PATH), run.childrenAt(PATH)]).toEqual(['{"shards":1}', ['keys', 'members']]);
+    expect([run.textAt(PATH), run.childrenAt(PATH)]).toEqual(['{"shards":1}', ['claims', 'keys', 'members']]);
+    expect(run.childrenAt(`${PATH}/claims`)).toEqual([
+      expect.stringMatching(new RegExp(`^[0-9a-f-]{36}_${session}_2-[0-9a-f]{12}_[0-9a-f]{1,12}$`)),
+    ]);
     expect(run.childrenAt(`${PATH}/members`)).toEqual([
       expect.stringMatching(new RegExp(`^[0-9a-f-]{36}_${session}_2-[0-9a-f]{12}_host:1%2Fa$`)),
     ]);
@@ -317,6 +398,24 @@ describe('the znodes', () => {
     await run.performElsewhere(() => run.other.delete(`${PATH}/members/${name}`));
     await settle();
     expect([owners.running.size, run.childrenAt(`${PATH}/members`)]).toEqual([12, [name]]);
+    expect(owners.starts).toBe(12);
+  });
+
+  it.each([PATH, `${PATH}/claims`])('do without claims, with one warning, if %s allows no child', async (path) => {
+    const { run, owners, errors, warnings, join, settle } = await stage();
+    await run.perform(async () => {
+      for (const each of [`${PATH}/members`, `${PATH}/keys`, path]) await run.client.ensurePath(each);
+      await run.client.setACL(
+        path,
+        READ_ACL.map((each) => ({ ...each, perms: each.perms | 2 })),
+      );
+    });
+    const a = await join('a');
+    const b = await join('b');
+    expect([owners.running.size, b.ownedKeys.size >= 5]).toEqual([12, true]);
+    await run.perform(() => a.close());
+    await settle();
+    expect([b.ownedKeys.size, errors, warnings]).toEqual([12, [], [expect.stringContaining('/tenants/claims')]]);
   });
 
   it.each(['members', 'keys'])('are tried again while the server refuses those in %s', async (folder) => {

@@ -1,0 +1,170 @@
+/**
+ * Decides which keys one instance asks for. The plan is a wish, and the claims say who stands in which line. The
+ * members are ranked for each key: the planned one first, and the others by their scores.
+ *
+ * What must always hold:
+ * - An instance gives a key up only to a better one that claims it.
+ * - A key that nobody claims goes to the best instance that takes it. Each waits a while for those before it.
+ * - Nobody asks for a claimed key until all who claim keys have seen the present members. One that has not may be dead,
+ *   and the newcomer its restart. So a crash loop takes one share with it, and not another at each start.
+ */
+import type { Standing } from './key-owner.ts';
+import { type Claim, hasKey, type KeyList, type Member, toKeyList } from './layout.ts';
+import { type Plan, scoreOf, seedOf } from './plan.ts';
+
+/** A plan, with what it was made from. */
+export interface Planned {
+  readonly plan: Plan;
+  readonly members: readonly Member[];
+  readonly lists: ReadonlyMap<string, KeyList>;
+  /** See {@link Claim.roster}. */
+  readonly roster: string;
+}
+
+/** What an instance has read of the others. */
+export interface Group extends Planned {
+  /** By uuid. */
+  readonly claims: ReadonlyMap<string, Claim>;
+  /** The claims were read between these two times. */
+  readonly askedAt: number;
+  readonly now: number;
+  /** How long a healthy instance may take to claim a key. */
+  readonly patienceMs: number;
+}
+
+interface Own {
+  readonly uuid: string;
+  /** The fingerprints of the keys that it knows. */
+  readonly keys: ReadonlyMap<string, number>;
+  readonly isDraining: boolean;
+  /** Undefined if it does not ask for that key. */
+  readonly standingOf: (key: string) => Standing | undefined;
+}
+
+export interface Assignment {
+  readonly keys: ReadonlySet<string>;
+  readonly claim: Claim;
+  /** By fingerprint: the best member that claims the key. */
+  readonly owners: ReadonlyMap<number, Member>;
+  /** The keys that nobody claims, and since when. */
+  readonly freeSince: ReadonlyMap<string, number>;
+  /** When it may be this instance's turn for one of those. Infinity if there is none. */
+  readonly nextTurnAt: number;
+  /** The member whose silence keeps this instance from its share. */
+  readonly heldUpBy: Member | undefined;
+}
+
+export function assign(group: Group, own: Own, before: Assignment | undefined): Assignment {
+  const { plan, claims, roster } = group;
+  const self = group.members.find(({ uuid }) => uuid === own.uuid);
+  const others = new Others(group, self);
+  const owners = others.bestClaimants();
+  const keys = new Set<string>();
+  const freeSince = new Map<string, number>();
+  let nextTurnAt = Number.POSITIVE_INFINITY;
+  let heldUpBy: Member | undefined;
+
+  const keeps = (key: string, fingerprint: number, rival: Member | undefined): boolean => {
+    if (own.isDraining && own.standingOf(key) === undefined) return false;
+    return rival === undefined || (self !== undefined && others.isBetter(fingerprint, self, rival));
+  };
+  const takes = (key: string, fingerprint: number, rival: Member | undefined): boolean => {
+    if (own.isDraining || self === undefined || !plan.has(fingerprint)) return false;
+    if (rival !== undefined) {
+      // The requests that a draining instance still answers may need its keys.
+      if (plan.get(fingerprint) !== self || claims.get(rival.uuid)?.isDraining) return false;
+      heldUpBy = others.silentClaimant;
+      return heldUpBy === undefined;
+    }
+    const since = before?.freeSince.get(key) ?? group.now;
+    // At a start all keys are free, and counting every turn would cost as much as a plan.
+    const turns = others.turnsBefore(fingerprint, self, (group.now - since) / group.patienceMs);
+    const turnAt = since + turns * group.patienceMs;
+    if (turns === 0 || turnAt <= group.askedAt) return true;
+    freeSince.set(key, since);
+    nextTurnAt = Math.min(nextTurnAt, turnAt);
+    return false;
+  };
+  for (const [key, fingerprint] of own.keys)
+    if ((before?.keys.has(key) ? keeps : takes)(key, fingerprint, owners.get(fingerprint))) keys.add(key);
+
+  const claimed = toClaimed(own, keys, owners);
+  if (self !== undefined) for (const fingerprint of claimed) owners.set(fingerprint, self);
+  const claim = { keys: toKeyList(claimed), roster, isDraining: own.isDraining };
+  return { keys, claim, owners, freeSince, nextTurnAt, heldUpBy };
+}
+
+/** Thousands of locks take a while. So a free key is claimed ahead of its lock, unless locks are being refused. */
+function toClaimed(own: Own, keys: ReadonlySet<string>, rivals: ReadonlyMap<number, Member>): number[] {
+  const isRefused = [...keys].some((key) => own.standingOf(key) === 'refused');
+  const claimed: number[] = [];
+  for (const key of keys) {
+    const fingerprint = own.keys.get(key) ?? 0;
+    if (own.standingOf(key) === 'joined' || (!isRefused && !rivals.has(fingerprint))) claimed.push(fingerprint);
+  }
+  return claimed;
+}
+
+/** The members beside one instance. */
+class Others {
+  /** One that claims keys, and has not seen the present members. */
+  readonly silentClaimant: Member | undefined;
+  readonly #group: Group;
+  readonly #self: Member | undefined;
+  readonly #seeds: ReadonlyMap<Member, number>;
+  /** Those that store claims. */
+  readonly #claiming: readonly { readonly member: Member; readonly claim: Claim }[];
+
+  constructor(group: Group, self: Member | undefined) {
+    const { members, claims, roster } = group;
+    this.#group = group;
+    this.#self = self;
+    this.#seeds = new Map(members.map((member) => [member, seedOf(member)]));
+    this.#claiming = members.flatMap((member) => {
+      const claim = claims.get(member.uuid);
+      return claim === undefined || member === self ? [] : [{ member, claim }];
+    });
+    const isSilent = (claim: Claim) => claim.roster !== roster && claim.keys.fingerprints.length > 0;
+    this.silentClaimant = this.#claiming.find(({ claim }) => isSilent(claim))?.member;
+  }
+
+  /** By fingerprint. A member that stores no claim asks for just what the plan gives it. */
+  bestClaimants(): Map<number, Member> {
+    const { plan, claims } = this.#group;
+    const best = new Map<number, Member>();
+    for (const [key, member] of plan) if (member !== this.#self && !claims.has(member.uuid)) best.set(key, member);
+    for (const { member, claim } of this.#claiming) {
+      for (const key of claim.keys.fingerprints) {
+        const rival = best.get(key);
+        if (rival === undefined || this.isBetter(key, member, rival)) best.set(key, member);
+      }
+    }
+    return best;
+  }
+
+  isBetter(key: number, one: Member, other: Member): boolean {
+    return this.#rank(key, one) > this.#rank(key, other);
+  }
+
+  /**
+   * For a free key. The silent members share a turn, because a crash loop leaves many of them.
+   * @param passed it stops counting above this
+   */
+  turnsBefore(key: number, self: Member, passed: number): number {
+    const { lists, roster } = this.#group;
+    const rank = this.#rank(key, self);
+    let [answering, silent] = [0, 0];
+    for (const { member, claim } of this.#claiming) {
+      if (claim.isDraining || this.#rank(key, member) <= rank) continue;
+      if (member.list !== self.list && !hasKey(lists.get(member.list), key)) continue;
+      if (claim.roster === roster) answering++;
+      else silent = 1;
+      if (answering + silent > passed) break;
+    }
+    return answering + silent;
+  }
+
+  #rank(key: number, member: Member): number {
+    return this.#group.plan.get(key) === member ? Number.POSITIVE_INFINITY : scoreOf(key, this.#seeds.get(member) ?? 0);
+  }
+}
