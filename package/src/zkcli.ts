@@ -2,4 +2,6 @@
 import { main } from 'zookeeper-client-ts/zkcli/internal';
 import { recipeCommands } from 'zookeeper-console-ts/shell';
 
+// Without a listener, Node opens its debugger to every user of the machine.
+process.on('SIGUSR1', () => undefined);
 process.exitCode = await main(process.argv.slice(2), recipeCommands);

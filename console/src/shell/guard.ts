@@ -1,47 +1,53 @@
 /**
- * A second process, which ends the command's group when `zkcli` can't: after `kill -9`, a crash, or SIGSTOP.
+ * A second process, which ends the command's processes when `zkcli` can't: after `kill -9`, a crash, or SIGSTOP.
  *
- * It reads lines of `<group> <time of SIGKILL>` from a pipe, and the last one counts. The end of the pipe means that
- * `zkcli` has died, so it sends SIGTERM at once. The session outlives `zkcli` until after that time.
+ * It reads lines of `<time of SIGKILL> <session> <groups…>` from a pipe, and the last one counts. The end of the pipe
+ * means that `zkcli` has died, so it sends SIGTERM at once. The lock outlives `zkcli` until after that time.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { Writable } from 'node:stream';
+import type { Readable, Writable } from 'node:stream';
+import { PASSED_ON } from './lock-signals.ts';
+import { ProcessSession } from './process-session.ts';
 
 /** It is text, because bundlers move and join files. */
 const PROGRAM = `// The guard of zkcli lock.
-let group, timer, rest = '';
-const send = (signal) => {
-  try { process.kill(-group, signal); } catch (error) { if (error.code === 'ESRCH') process.exit(); }
+// A service manager signals all processes of a service. The guard stays for as long as the command does.
+for (const name of ${JSON.stringify(Object.keys(PASSED_ON))}) process.on(name, () => {});
+const Session = ${ProcessSession};
+const system = { ...require('node:fs'), ...require('node:child_process') };
+let session, timer, rest = '';
+const untilEnded = (step) => {
+  step?.();
+  if (!session.isRunning()) process.exit();
+  setTimeout(untilEnded, 50, step);
 };
 process.stdin.setEncoding('latin1').on('data', (text) => {
   const lines = (rest + text).split('\\n');
   rest = lines.pop();
   if (lines.length === 0) return;
-  const [id, killAt] = lines.pop().split(' ').map(Number);
-  group = id;
+  const [killAt, id, ...groups] = lines.pop().split(' ').map(Number);
+  session = new Session(system, id, groups);
   clearTimeout(timer);
   // After a stall of this process, a later time may be waiting in the pipe.
   const own = setTimeout(() => setImmediate(() => {
-    if (timer !== own) return;
-    send('SIGKILL');
-    process.exit();
+    if (timer === own) untilEnded(() => session.signal('SIGKILL'));
   }), killAt - Date.now());
   timer = own;
 }).on('close', () => {
-  if (group === undefined) return;
-  send('SIGTERM');
-  setInterval(() => send(0), 50);
+  if (session === undefined) return;
+  session.signal('SIGTERM');
+  untilEnded();
 });
-// A service manager signals all processes of a service. The guard stays for as long as the command does.
-for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT']) process.on(name, () => {});
+console.log('ready');
 `;
 
 export class Guard implements AsyncDisposable {
-  readonly #child: ChildProcessByStdio<Writable, null, null>;
+  readonly #child: ChildProcessByStdio<Writable, Readable, null>;
   readonly #exited: Promise<unknown>;
 
   /**
+   * Resolves when it is ready, which can take seconds on a busy machine.
    * @param onFailure called if it ends before its work is done
    * @throws the system's error if there can be no further process
    */
@@ -50,17 +56,19 @@ export class Guard implements AsyncDisposable {
     const env = { ...process.env, NODE_OPTIONS: '' };
     const child = spawn(process.execPath, ['-e', PROGRAM], {
       detached: true,
-      stdio: ['pipe', 'ignore', 'ignore'],
+      stdio: ['pipe', 'pipe', 'ignore'],
       env,
     });
     await once(child, 'spawn');
     child.once('exit', (code) => {
       if (code !== 0 && !child.killed) onFailure();
     });
-    return new Guard(child);
+    const guard = new Guard(child);
+    await Promise.race([once(child.stdout, 'data'), guard.#exited]);
+    return guard;
   }
 
-  private constructor(child: ChildProcessByStdio<Writable, null, null>) {
+  private constructor(child: ChildProcessByStdio<Writable, Readable, null>) {
     this.#child = child;
     this.#exited = new Promise((resolve) => child.once('exit', resolve));
     // A write fails only after its exit, which is reported. `zkcli` keeps the same deadline itself.
@@ -68,8 +76,8 @@ export class Guard implements AsyncDisposable {
   }
 
   /** Replaces the former deadline. */
-  killAfter(group: number, ms: number): void {
-    this.#child.stdin.write(`${group} ${Date.now() + Math.max(Math.floor(ms), 0)}\n`);
+  killAfter({ id, groups }: ProcessSession, ms: number): void {
+    this.#child.stdin.write(`${[Date.now() + Math.max(Math.floor(ms), 0), id, ...groups].join(' ')}\n`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

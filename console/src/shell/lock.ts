@@ -1,20 +1,20 @@
 /**
  * `zkcli lock`: runs a command under a lock.
  *
- * What must always hold: no process of the command's group runs when the lock passes on. So the session is closed only
- * after the group has ended, and the group is ended before the session can expire.
+ * What must always hold: no process of the command runs when the lock passes on. So the client is closed only after all
+ * have ended, and they are ended before its session can expire. The command runs only once the guard has a deadline.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { CommandError, ExitCode, type ProgramAccess } from 'zookeeper-client-ts/zkcli/internal';
 import type { Ownership } from 'zookeeper-recipes-ts';
 import { messageOf } from '../wording.ts';
+import { GatedCommand } from './gated-command.ts';
 import { Guard } from './guard.ts';
 import { Deadlines } from './lock-deadlines.ts';
 import { type LockRequest, toRequest } from './lock-request.ts';
 import { Signals } from './lock-signals.ts';
 import { closeClient } from './own-client.ts';
-import { ProcessGroup } from './process-group.ts';
 import { reachServers, takeLock } from './take-lock.ts';
 
 /** As `timeout` and `env` have them. The 1 of the other commands would look like a lock that is taken. */
@@ -85,12 +85,9 @@ async function runCommand({ request: { path, command }, client, held, signals, a
   signals.interrupted.throwIfAborted();
   const deadlines = new Deadlines(client, held);
   const env = { ...process.env, ZK_LOCK_PATH: path, ZK_LOCK_TOKEN: String(held.token) };
-  let group: ProcessGroup;
+  let gated: GatedCommand;
   try {
-    group = await ProcessGroup.start(command, env, (started) => {
-      guard.killAfter(started.id, deadlines.read().killInMs);
-      signals.passTo(started);
-    });
+    gated = await GatedCommand.prepare(command, env);
   } catch (error) {
     const isMissing = command[0] === '' || Object(error).code === 'ENOENT';
     access.report(
@@ -98,6 +95,7 @@ async function runCommand({ request: { path, command }, client, held, signals, a
     );
     return isMissing ? ExitCode.COMMAND_NOT_FOUND : CANNOT_RUN;
   }
+  signals.passTo(gated);
   const onDanger = (danger: string) =>
     access.report(
       new CommandError(`the lock ${path} is given up, and the command is ended: ${danger}`, {
@@ -105,9 +103,9 @@ async function runCommand({ request: { path, command }, client, held, signals, a
         path,
       }),
     );
-  const wasCutShort = await supervise(group, { deadlines, guard, onDanger });
+  const wasCutShort = await supervise(gated, { deadlines, guard, onDanger });
   // A command that ends in good order at SIGTERM has still not done its work.
-  return (await group.exitCode) || (wasCutShort ? OWN_FAILURE : ExitCode.OK);
+  return (await gated.exitCode) || (wasCutShort ? OWN_FAILURE : ExitCode.OK);
 }
 
 interface Supervision {
@@ -116,19 +114,21 @@ interface Supervision {
   readonly onDanger: (danger: string) => void;
 }
 
-/** Resolves when the group has ended: to true if it had to be ended. */
-async function supervise(group: ProcessGroup, { deadlines, guard, onDanger }: Supervision): Promise<boolean> {
+/** Resolves when all processes have ended: to true if they had to be ended. */
+async function supervise(command: GatedCommand, { deadlines, guard, onDanger }: Supervision): Promise<boolean> {
+  const { session } = command;
   let wake = (): void => undefined;
-  void group.exitCode.then(() => wake());
+  void command.exitCode.then(() => wake());
   let [isInDanger, wasCutShort] = [false, false];
-  while (!group.hasExited || group.isRunning()) {
+  while (!command.hasExited || session.isRunning()) {
     const { danger, killInMs } = deadlines.read();
     // First, because a full pipe can block this process when it reports.
-    guard.killAfter(group.id, killInMs);
+    guard.killAfter(session, killInMs);
+    if (danger === undefined) command.run();
     const news = isInDanger ? undefined : danger;
-    if (news !== undefined) [isInDanger, wasCutShort] = [true, group.isRunning()];
-    if (killInMs <= 0) group.signal('SIGKILL');
-    else if (news !== undefined) group.signal('SIGTERM');
+    if (news !== undefined) [isInDanger, wasCutShort] = [true, session.isRunning()];
+    if (killInMs <= 0) session.signal('SIGKILL');
+    else if (news !== undefined) session.signal('SIGTERM');
     if (news !== undefined) onDanger(news);
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, killInMs > 0 ? Math.min(killInMs, deadlines.intervalMs) : deadlines.intervalMs);
@@ -138,7 +138,7 @@ async function supervise(group: ProcessGroup, { deadlines, guard, onDanger }: Su
       };
     });
   }
-  // The guard may have killed the group while this process was stopped, and the exit may be the first that it learns.
+  // The guard may have killed the command while this process was stopped, and the exit may be the first that it learns.
   const { danger, killInMs } = deadlines.read();
   if (!isInDanger && danger !== undefined && killInMs <= 0) onDanger(danger);
   return wasCutShort;

@@ -2,7 +2,7 @@
 // @module-tag long
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -49,7 +49,68 @@ const isRunning = (pid: number): boolean =>
 /** Prints its process id, and each SIGTERM. Only SIGKILL ends it, or a minute or two. */
 const STUBBORN = 'trap "echo term" TERM; echo "$$ up"; for i in $(seq 1200); do sleep 0.05; done 2>/dev/null';
 
+function guardOf(run: Zkcli): number {
+  const found = spawnSync('pgrep', ['-P', String(run.child.pid), '-f', 'The guard of zkcli'], { encoding: 'utf8' });
+  expect(found.stdout).toMatch(/^\d+\n$/);
+  return Number(found.stdout);
+}
+
+/** A folder with these shell scripts. */
+async function withScripts(scripts: Record<string, string>): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), 'zkcli-lock-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  for (const [name, text] of Object.entries(scripts))
+    await writeFile(join(folder, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  return folder;
+}
+
+it.each([0, 3])("the manual's cron line sleeps, and exits with the backup's %d", async (code) => {
+  const manual = await readFile(new URL('../../../docs/reference/zkcli.md', import.meta.url), 'utf8');
+  const folder = await withScripts({
+    zkcli: 'exec "$NODE" "$ZKCLI" "$@"',
+    sleep: 'echo sleeps; cat',
+    'backup.sh': `exit ${code}`,
+  });
+  const line = String(/^0 3 \* \* \* (.*)/m.exec(manual)?.[1])
+    .replace(/zk1\S+/, server.connectString)
+    .replace('/opt', folder);
+  const cron = () => new Zkcli([], ['sh', '-c', `export NODE="$0" ZKCLI="$1" PATH="${folder}:$PATH"; ${line}`]);
+  const first = await cron().prints('sleeps');
+  expect(await cron().finish()).toEqual({ code: 0, out: '', err: '' });
+  expect(await first.finish()).toEqual({ code, out: 'sleeps\n', err: '' });
+});
+
 describe('the command', () => {
+  it('gets the environment as it is, also what a shell would change', async () => {
+    const variables = ['log.level=a b', 'IFS=x', 'PWD=/nowhere', 'OPTIND=z', '_=', 'V0=\'"\\c $V1\n#'];
+    const words = ['-server', server.connectString, 'lock', path, '--', 'env'];
+    const { out } = await new Zkcli(words, ['env', '-i', ...variables]).finish();
+    expect(out.replace(/^ZK_LOCK_.*\n/gm, '')).toBe(`${variables.join('\n')}\n`);
+  });
+
+  it.each(['plain', 'day=1'])('is a child of zkcli, and leads its group, with the name %s', async (name) => {
+    const run = lock(path, '--', join(await withScripts({ [name]: 'kill -0 -$$ && echo $PPID' }), name));
+    expect(await run.finish()).toEqual({ code: 0, out: `${run.child.pid}\n`, err: '' });
+  });
+
+  it('gets SIGUSR1 and SIGUSR2 without its children, and no debugger opens', async () => {
+    const script =
+      'trap "echo SIGUSR1" USR1; trap "echo SIGUSR2" USR2; exec 3<&0; cat <&3 & echo up; until wait; do :; done';
+    const run = await writeLock().using(async () => {
+      const waiter = lock(path, ...sh(script));
+      await untilInLine(2);
+      waiter.child.kill('SIGUSR1');
+      return waiter;
+    });
+    await run.prints('up');
+    for (const name of ['SIGUSR1', 'SIGUSR2'] as const) {
+      process.kill(guardOf(run), name);
+      run.child.kill(name);
+      await run.prints(name);
+    }
+    expect(await run.finish('end')).toEqual({ code: 0, out: 'up\nSIGUSR1\nSIGUSR2\nend', err: '' });
+  });
+
   it('gets its arguments as they are, the streams, and the path and token of the lock', async () => {
     const words = ['--json', '-server', '--help', '-n', '--', '', 'a b', `"it's"`, '$HOME', '*'];
     const script = 'printf "[%s]" "$@"; cat; echo "$ZK_LOCK_PATH $ZK_LOCK_TOKEN" >&2; exit 7';
@@ -91,7 +152,7 @@ describe('the command', () => {
   });
 
   it('gets the signals of zkcli, with all its children, and keeps the lock until it ends', async () => {
-    const names = ['TERM', 'INT', 'HUP', 'QUIT'];
+    const names = ['TERM', 'INT', 'HUP', 'QUIT', 'ALRM', 'WINCH'];
     const child = `for (const name of ${JSON.stringify(names)}) process.on('SIG' + name, () => console.log(name));
       console.log('up'); process.stdin.resume();`;
     const script = `trap : ${names.join(' ')}; "$0" -e "$1"; exit 5`;
@@ -219,6 +280,79 @@ describe('the lock', () => {
   });
 });
 
+/** An option for Node that changes `fs` or `cp` before the program starts. */
+function preload(code: string): string {
+  const text = `import fs from 'fs'; import cp from 'child_process'; import m from 'module'; ${code}; m.syncBuiltinESMExports();`;
+  return `--import=data:text/javascript;base64,${btoa(text)}`;
+}
+
+describe.each(['/proc', 'ps', 'a ps without session ids'])('other process groups, found with %s,', (source) => {
+  /** The ways to make a group. Each runs `work`, which prints its process id. */
+  const GROUPS = [
+    'timeout 100 work',
+    `timeout 100 sh -c 'timeout 100 work; :'`,
+    `bash -c 'set -m; work & wait'`,
+    `bash -c 'set -m; true | work; :'`,
+    `perl -e 'setpgrp; exec "work"'`,
+  ];
+  interface Scene {
+    readonly run: Zkcli;
+    readonly proxy: TcpProxy;
+    readonly pids: readonly number[];
+  }
+  /** The command itself has ended, and the lock stays taken. */
+  async function outliveCommand({ run, pids }: Scene): Promise<void> {
+    await expect.poll(() => isRunning(Number.parseInt(run.out, 10))).toBe(false);
+    expect(await lock(path, '-w', '1', '--', 'true').finish()).toMatchObject({ code: 1 });
+    expect(pids.filter(isRunning)).toEqual(pids);
+  }
+  const ENDS: Record<string, (scene: Scene) => unknown> = {
+    SIGHUP: ({ run }) => run.child.kill('SIGHUP'),
+    SIGSTOP: ({ run }) => run.child.kill('SIGSTOP'),
+    'kill -9': ({ run }) => run.child.kill('SIGKILL'),
+    'a silent network': ({ proxy }) => proxy.silence(),
+    'a SIGTERM that they ignore, and kill -9': async (scene) => {
+      scene.run.child.kill('SIGTERM');
+      await outliveCommand(scene);
+      scene.run.child.kill('SIGKILL');
+    },
+    "the command's own end": async (scene) => {
+      // The script exits at both. Without session ids, zkcli must look while the parent lives, as it does at SIGWINCH.
+      scene.run.child.kill(source.includes('without') ? 'SIGWINCH' : 'SIGUSR1');
+      await outliveCommand(scene);
+      for (const pid of scene.pids) process.kill(pid, 'SIGKILL');
+    },
+    'the deletion of the znode': async ({ run }) => {
+      await client.delete(`${path}/${(await client.getChildren(path))[0]}`);
+      await once(run.child, 'exit');
+    },
+  };
+  const HIDE_PROC = `const read = fs.readFileSync;
+    fs.readFileSync = (file, ...rest) => read(String(file).startsWith('/proc/') ? '/nowhere' : file, ...rest);`;
+  const ALSO_IN_GUARD = `const { spawn } = cp;
+    cp.spawn = (file, words, options) =>
+      spawn(file, file === process.execPath ? ['-e', ${JSON.stringify(HIDE_PROC)} + words[1]] : words, options);`;
+
+  it.each(Object.entries(ENDS))('do not outlive the lock after %s', async (_, end) => {
+    const folder = await withScripts({
+      work: 'trap "" TERM; echo "$$ up"; exec sleep 100',
+      ps: `${source === 'ps' ? '' : 'case "$*" in *sid=*) exit 1; esac;'} exec /bin/ps "$@"`,
+    });
+    await using proxy = await TcpProxy.start(server.port);
+    const script = `echo $$; trap exit USR1 WINCH; ${GROUPS.join(' & ')} & wait`;
+    const options = source === '/proc' ? '' : preload(HIDE_PROC + ALSO_IN_GUARD);
+    const run = new Zkcli(
+      ['-server', proxy.connectString, '-timeout', '6000', 'lock', path, ...sh(script)],
+      ['env', `PATH=${folder}:${process.env.PATH}`, `NODE_OPTIONS=${options}`],
+    );
+    const started = () => (run.out.match(/\d+(?= up)/g) ?? []).map(Number);
+    await expect.poll(started).toHaveLength(GROUPS.length);
+    const pids = started();
+    await end({ run, proxy, pids });
+    expect(await writeLock().using(() => pids.filter(isRunning), { timeoutMs: 40_000 })).toEqual([]);
+  });
+});
+
 describe('before the lock passes on, the command is ended', () => {
   /** The command has a sixth of the session to die. */
   async function holdStubbornly(
@@ -232,7 +366,7 @@ describe('before the lock passes on, the command is ended', () => {
   }
   const runsAtHandOver = (pid: number) => writeLock().using(() => isRunning(pid));
 
-  it('after kill -9 of zkcli, but not a process that has left the group', async () => {
+  it('after kill -9 of zkcli, but not a process that has left the session', async () => {
     const away = `require('child_process').spawn('sleep', ['120'], { detached: true, stdio: 'ignore' })`;
     const leave = `"${process.execPath}" -e "const c = ${away}; c.unref(); console.error(String(c.pid))"`;
     const { run, pid } = await holdStubbornly(server.connectString, `${leave}; ${STUBBORN}`);
@@ -264,6 +398,22 @@ describe('before the lock passes on, the command is ended', () => {
     expect(await run.ended).toMatchObject({ code: 137, err: expect.stringContaining('is given up') });
   });
 
+  it.each(['SIGSTOP', 'SIGKILL'])('if zkcli gets %s as soon as it has made the process', async (signal) => {
+    const strike = preload(`const { spawn } = cp;
+      cp.spawn = (file, words, options) => {
+        const child = spawn(file, words, options);
+        if (file === process.execPath) return child;
+        fs.writeSync(2, 'made\\n');
+        process.kill(process.pid, '${signal}');
+        return child;
+      };`);
+    const words = ['-server', server.connectString, '-timeout', '5000', 'lock', path, '--', 'echo', 'ran'];
+    const run = new Zkcli(words, ['env', `NODE_OPTIONS=${strike}`]);
+    await expect.poll(() => run.err).toContain('made');
+    await writeLock().using(() => run.child.kill('SIGCONT'));
+    expect((await run.ended).out).toBe('');
+  });
+
   it('when the network is silent, and a command that then ends with 0 has not succeeded', async () => {
     await using proxy = await TcpProxy.start(server.port);
     const { run, pid } = await holdStubbornly(proxy.connectString, STUBBORN.replace('echo term', 'echo term; exit 0'));
@@ -279,9 +429,7 @@ describe('before the lock passes on, the command is ended', () => {
 
 it('a command runs on without its guard, with a warning', async () => {
   const run = await lock(path, ...sh('echo up; cat')).prints('up');
-  const found = spawnSync('pgrep', ['-P', String(run.child.pid), '-f', 'The guard of zkcli'], { encoding: 'utf8' });
-  expect(found.stdout).toMatch(/^\d+\n$/);
-  process.kill(Number(found.stdout), 'SIGKILL');
+  process.kill(guardOf(run), 'SIGKILL');
   await expect.poll(() => run.err).toContain('the guard process has ended');
   expect(await run.finish('end')).toMatchObject({ code: 0, out: 'up\nend' });
 });
