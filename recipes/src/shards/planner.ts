@@ -166,8 +166,8 @@ export class Planner {
   }
 }
 
-/** A review walks all keys, and each member reads what it stores. */
-const reviewIntervalMsOf = ({ plan, members }: Planned): number => 10 + plan.size / 200 + members.length;
+/** A review takes about a microsecond for each key, and makes each member read. This keeps it a small part of the time. */
+const reviewIntervalMsOf = ({ plan, members }: Planned): number => 10 + plan.size / 50 + 2 * members.length;
 
 /** All that a plan depends on. A member's new session changes nothing. */
 const summaryOf = (members: Planned['members']): string => members.map(({ uuid, list }) => `${uuid}_${list}`).join();
