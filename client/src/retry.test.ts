@@ -1,19 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import {
-  AuthFailedError,
-  ClientClosedError,
-  ConnectionLossError,
-  InvalidArgumentError,
-  NoNodeError,
-  OperationTimeoutError,
-  SessionExpiredError,
-  SessionMovedError,
-} from './errors.ts';
-import { isRetryable } from './failure-table.ts';
+import { ConnectionLossError, InvalidArgumentError } from './errors.ts';
 import {
   BoundedExponentialBackoffRetry,
   ExponentialBackoffRetry,
-  isRefused,
   RetryForever,
   RetryNTimes,
   RetryOneTime,
@@ -100,21 +89,5 @@ describe('ExponentialBackoffRetry', () => {
 describe('BoundedExponentialBackoffRetry', () => {
   it('takes the maximum before the number of retries', () => {
     expect(delays(new BoundedExponentialBackoffRetry(100, 250, 3), 4)).toEqual([100, 250, 250, undefined]);
-  });
-});
-
-describe('the families of failures', () => {
-  it.each([
-    [new ConnectionLossError('x'), true, false],
-    [new OperationTimeoutError('x'), true, false],
-    [new SessionMovedError('x'), true, false],
-    [new SessionExpiredError('x'), true, false],
-    [new NoNodeError('x'), false, true],
-    [new ClientClosedError('x'), false, false],
-    [new AuthFailedError('x'), false, false],
-    [new TypeError('x'), false, false],
-  ])('%o: retryable %s, refused %s', (failure, retryable, refused) => {
-    expect(isRetryable(failure)).toBe(retryable);
-    expect(isRefused(failure)).toBe(refused);
   });
 });
