@@ -13,6 +13,7 @@
 import { toSessionId } from 'zookeeper-protocol-ts';
 import type { Ownership } from 'zookeeper-recipes-ts';
 import type { Activity, Wait } from '../../support/simulator/harm/harm.ts';
+import { type Claim, READER_SHARE } from './lock-demand.fixture.ts';
 import { type Actor, isDead, type RecipeWorld } from './recipe-world.fixture.ts';
 
 export interface HoldingRules {
@@ -79,6 +80,13 @@ export class Holdings {
       if (hasChanged) this.#noteDue();
       for (const holding of this.#open) this.#checkSignal(holding);
     });
+  }
+
+  /** What a caller asks for, for the check of progress. */
+  claimOf(mode = ''): Claim {
+    const { folder, isExclusive, limit } = this.#rules;
+    const share = limit === undefined ? READER_SHARE : 1 / limit;
+    return { names: [folder], share: (isExclusive?.(mode) ?? true) ? 1 : share };
   }
 
   /** To be called in the same breath in which it was granted. */

@@ -9,6 +9,7 @@ import {
 } from 'zookeeper-recipes-ts';
 import type { Life } from '../../support/simulator/policies.fixture.ts';
 import type { Marks } from '../../support/simulator/seeds.fixture.ts';
+import { READER_SHARE } from './lock-demand.fixture.ts';
 import { type Hold, LockRequests, type Mode } from './lock-requests.fixture.ts';
 import { acquired, onlyRetryable } from './recipe-turns.fixture.ts';
 import { type Actor, GaveUp, RecipeWorld } from './recipe-world.fixture.ts';
@@ -142,8 +143,7 @@ class Program {
         }
         if (!options.ifAvailable || (this.#isCalm && this.#requests.isAlone(request)))
           this.#run.violation(`R-FIFO: ${actor.name} is refused ${names} without a cause`);
-        this.#run.mark('not available');
-        return this.#requests.ended(request);
+        return this.#requests.refused(request);
       });
       if (!isAnswered) this.#run.violation(`R-MUTEX: the request of ${actor.name} for ${names} has not called back`);
     } catch (error) {
@@ -163,12 +163,18 @@ class Program {
     const { readLock, writeLock } = new InterProcessReadWriteLock(actor.client, `${this.#requests.path}/${name}`);
     const mode = this.#mode();
     const request = this.#requests.asking({ actor, names: [name], mode, isManaged: false });
-    let held = await acquired(this.#run, actor, mode === 'shared' ? readLock : writeLock);
+    let held = await acquired(this.#run, actor, mode === 'shared' ? readLock : writeLock, undefined);
     if (held === undefined) return this.#requests.ended(request);
     let hold = this.#requests.granted(request, held);
     if (mode === 'exclusive' && actor.chance(0.4)) {
       const owner = held;
-      const reading = await acquired(this.#run, actor, { acquire: (limit) => readLock.acquire({ ...limit, owner }) });
+      const claim = { names: [name], share: READER_SHARE };
+      const reading = await acquired(
+        this.#run,
+        actor,
+        { acquire: (limit) => readLock.acquire({ ...limit, owner }) },
+        claim,
+      );
       if (reading !== undefined) {
         hold = this.#requests.downgraded(hold, reading);
         held = reading;

@@ -4,6 +4,7 @@
  *
  * - R-MUTEX, R-FENCE, R-LOST, R-ORPHAN and the checks of harm, for each name: see `holdings.fixture.ts`. Two callers of one
  *   client exclude each other too.
+ * - P-LOCK: see `lock-demand.fixture.ts`.
  * - R-FIFO: before a grant, the tree showed a znode of that client for each name, and no other client's in its way.
  * - R-CALLS: of one client's requests that exclude each other, the earlier call is granted first.
  * - R-FOLDER: a folder that stays is a container. Without faults, none stays of a name that was used once.
@@ -11,6 +12,7 @@
 import { CONTAINER_OWNER } from '../../../server/src/tree/owner.ts';
 import type { Activity, Wait } from '../../support/simulator/harm/harm.ts';
 import { ROUNDING_MS } from './holdings.fixture.ts';
+import { type Ask, asking, READER_SHARE } from './lock-demand.fixture.ts';
 import { type Actor, isDead, type RecipeWorld } from './recipe-world.fixture.ts';
 
 export type Mode = 'exclusive' | 'shared';
@@ -29,6 +31,7 @@ export interface Request extends Wish {
   /** The names for which the tree has not shown its turn yet. */
   readonly notDue: Set<string>;
   readonly wait: Wait;
+  readonly ask: Ask;
   /** A later call of the same client that was granted first. */
   overtakenBy?: Request;
 }
@@ -43,6 +46,13 @@ export interface Hold extends Wish {
   readonly sessionId: bigint;
   readonly activity: Activity;
   hasFired: boolean;
+}
+
+/** A znode in the line of a name. */
+interface Place {
+  readonly isShared: boolean;
+  readonly owner: bigint;
+  readonly czxid: bigint;
 }
 
 interface Name {
@@ -99,7 +109,8 @@ export class LockRequests {
       !living(this.#holds).some((hold) => overlap(hold, wish)) &&
       !living(this.#waiting).some((other) => other.names.length > 1 && overlap(other, wish));
     const wait = this.#run.awaits(`the grant of ${described(wish)}`, isFree);
-    const request = { ...wish, notDue: new Set(wish.names), wait };
+    const ask = asking(this.#run, wish.actor, { names: wish.names, share: wish.mode === 'shared' ? READER_SHARE : 1 });
+    const request = { ...wish, notDue: new Set(wish.names), wait, ask };
     for (const other of this.#waiting) {
       if (!exclude(other, wish)) continue;
       if (other.actor === wish.actor) this.#run.mark('asked behind an own request');
@@ -113,6 +124,14 @@ export class LockRequests {
   ended(request: Request): void {
     this.#waiting.delete(request);
     request.wait.end();
+    request.ask.withdrawn();
+  }
+
+  /** The callback has got null. */
+  refused(request: Request): void {
+    this.#run.mark('not available');
+    request.ask.refused();
+    this.ended(request);
   }
 
   /** Call it first thing in the callback. */
@@ -121,6 +140,7 @@ export class LockRequests {
     if (request.notDue.size > 0)
       this.#run.violation(`R-FIFO: ${described(request)} is granted before its turn at ${[...request.notDue]}`);
     this.#checkOrder(request);
+    request.ask.granted(grant.signal);
     this.ended(request);
     const hold = this.#hold(request, grant);
     // A process that was frozen between the grant and its own next step finds what it got lost.
@@ -208,19 +228,27 @@ export class LockRequests {
   }
 
   #noteDue(): void {
+    const lines = new Map<string, Place[]>();
     for (const request of this.#waiting) {
-      for (const name of request.notDue) if (this.#isDue(request, name)) request.notDue.delete(name);
+      for (const name of request.notDue) {
+        const line = lines.get(name) ?? this.#lineOf(name);
+        lines.set(name, line);
+        if (this.#isDue(request, line)) request.notDue.delete(name);
+      }
     }
   }
 
-  /** A client knows which of its own znodes it has given up, so only those of others are in its way. */
-  #isDue({ actor, mode }: Wish, name: string): boolean {
+  #lineOf(name: string): Place[] {
     const { tree } = this.#run.server.database;
-    const line = this.#run.childrenOf(`${this.path}/${name}`).flatMap((child) => {
+    return this.#run.childrenOf(`${this.path}/${name}`).flatMap((child) => {
       const node = tree.find(`${this.path}/${name}/${child}`);
       if (node === undefined) return [];
       return { isShared: child.includes('__READ__'), owner: tree.owner(node), czxid: tree.czxid(node) };
     });
+  }
+
+  /** A client knows which of its own znodes it has given up, so only those of others are in its way. */
+  #isDue({ actor, mode }: Wish, line: readonly Place[]): boolean {
     const foes = line.filter(
       ({ owner, isShared }) => this.#actorOf.get(owner) !== actor && (mode === 'exclusive' || !isShared),
     );

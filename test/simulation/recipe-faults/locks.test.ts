@@ -4,6 +4,7 @@
  */
 import { describe, it } from 'vitest';
 import {
+  type AcquireOptions,
   type FairLock,
   InterProcessMultiLock,
   InterProcessMutex,
@@ -15,6 +16,8 @@ import {
 import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { dueOfReadWriteLock, Holdings, inLine } from './holdings.fixture.ts';
+import { runIfAvailableCrowd, runStartUnderLoad, runTryingCrowd, TRIED_LOCKS } from './lock-crowds.fixture.ts';
+import { asking } from './lock-demand.fixture.ts';
 import { bursts, knownNames, lists, newNames, queries, runLockManager } from './lock-manager.fixture.ts';
 import {
   acquired,
@@ -37,10 +40,10 @@ const inEachCall = (callers: number, call: () => Promise<void>): Promise<unknown
 
 /** R-RW: who owns it enters again at once, and the znode goes with the last handle, whichever that is. */
 async function enterTwice(run: RecipeWorld, actor: Actor, holdings: Holdings, lock: FairLock): Promise<void> {
-  const first = await acquired(run, actor, lock);
+  const first = await acquired(run, actor, lock, holdings.claimOf());
   if (first === undefined) return;
   const one = holdings.granted(actor, first);
-  const second = await acquired(run, actor, ownedBy(lock, first));
+  const second = await acquired(run, actor, ownedBy(lock, first), holdings.claimOf());
   if (second === undefined) return released(holdings, one);
   if (second.path !== first.path)
     run.violation(`R-RW: ${actor.name} has entered again by another znode, ${second.path}`);
@@ -82,11 +85,11 @@ async function runReadWriteLock(life: Life, callers = 1): Promise<Marks> {
     isExclusive: (mode) => mode === 'write',
   });
   const downgrade = async (actor: Actor, lock: InterProcessReadWriteLock): Promise<void> => {
-    const writing = await acquired(run, actor, lock.writeLock);
+    const writing = await acquired(run, actor, lock.writeLock, holdings.claimOf('write'));
     if (writing === undefined) return;
     const asWriter = holdings.granted(actor, writing, 'write');
     await workWith(actor, holdings, asWriter);
-    const reading = await acquired(run, actor, ownedBy(lock.readLock, writing));
+    const reading = await acquired(run, actor, ownedBy(lock.readLock, writing), holdings.claimOf('read'));
     const asReader = reading && holdings.granted(actor, reading, 'read');
     if (asReader !== undefined) run.mark('downgraded');
     await released(holdings, asWriter);
@@ -128,7 +131,7 @@ async function runSemaphore(life: Life): Promise<Marks> {
     const semaphore = new InterProcessSemaphoreV2(actor.client, '/limit', LEASES);
     while (run.isWorking) {
       if (actor.chance(0.25)) {
-        const leases = await acquiredMany(run, actor, semaphore);
+        const leases = await acquiredMany(run, actor, holdings, semaphore);
         const holdingsOfAll = leases.map((lease) => holdings.granted(actor, lease));
         for (const holding of holdingsOfAll) await workWith(actor, holdings, holding);
         for (const holding of holdingsOfAll) await released(holdings, holding);
@@ -169,20 +172,15 @@ async function runSemaphoreCallers(life: Life): Promise<Marks> {
 async function acquiredMany(
   run: RecipeWorld,
   actor: Actor,
+  holdings: Holdings,
   semaphore: InterProcessSemaphoreV2,
 ): Promise<readonly Ownership[]> {
-  let leases: readonly Ownership[] = [];
-  await acquired(run, actor, {
-    acquire: async (options) => {
-      const many = await semaphore.acquireMany(LEASES, options);
-      leases = many.parts;
-      run.mark('all leases at once');
-      const [first] = many.parts;
-      if (first === undefined) throw new Error('no lease was granted');
-      return first;
-    },
-  });
-  return leases;
+  const all = { acquire: (options: AcquireOptions) => semaphore.acquireMany(LEASES, options) };
+  const many = await acquired(run, actor, all, { ...holdings.claimOf(), share: 1 });
+  if (many === undefined) return [];
+  if (many.parts.length !== LEASES) run.violation(`R-SEM: ${actor.name} has got ${many.parts.length} leases`);
+  run.mark('all leases at once');
+  return many.parts;
 }
 
 async function runSemaphoreMutex(life: Life): Promise<Marks> {
@@ -236,7 +234,7 @@ async function runMultiLock(life: Life): Promise<Marks> {
     (folder) => new Holdings(run, { folder, due: (names) => inLine(names).slice(0, 1), waitsFor: () => books }),
   );
   const takeBoth = async (actor: Actor, lock: InterProcessMultiLock): Promise<void> => {
-    const together = await acquired(run, actor, lock);
+    const together = await acquired(run, actor, lock, { names: paths, share: 1 });
     if (together === undefined) return;
     run.mark('held as one');
     const holdings = together.parts.map((part, index) => {
@@ -284,7 +282,9 @@ async function runHerd(life: Life): Promise<Marks> {
   await run.play(async (actor) => {
     const lock = new InterProcessMutex(actor.client, '/lock');
     while (run.isWorking) {
+      const ask = asking(run, actor, holdings.claimOf());
       const holding = holdings.granted(actor, await lock.acquire());
+      ask.granted(holding.held.signal);
       await workWith(actor, holdings, holding);
       await released(holdings, holding);
     }
@@ -357,7 +357,15 @@ describe('in every seed', seeded(), () => {
 });
 
 describe('in every seed of lockManager', seeded(), () => {
-  const calls = ['granted', 'held together', 'not available', 'timed out', 'gave up', 'asked behind an own request'];
+  const calls = [
+    'granted',
+    'served in time',
+    'held together',
+    'not available',
+    'timed out',
+    'gave up',
+    'asked behind an own request',
+  ];
   const met = [...calls, ...FAULTS, 'frozen while holding', 'lost while holding'];
 
   it('new names that several clients want at once have one holder each', async () => {
@@ -383,5 +391,23 @@ describe('in every seed of lockManager', seeded(), () => {
   it('without faults, a name that was used once leaves no folder, and a query shows earlier requests', async () => {
     const run = (life: Life) => runLockManager(life, [newNames, bursts, lists, queries], { isCalm: true });
     await runLives({ name: 'without faults, a name', file, covers: [...calls, 'used once', 'queried'], run });
+  });
+});
+
+describe('in every seed with many calls in a round trip', seeded(), () => {
+  const covers = ['served in time', 'not available'];
+
+  for (const [kind, lock] of Object.entries(TRIED_LOCKS)) {
+    it(`a free ${kind} goes to a caller of tryAcquire`, async () => {
+      await runLives({ name: `a free ${kind} goes`, file, covers, run: (life) => runTryingCrowd(life, lock) });
+    });
+  }
+
+  it('a free name goes to a request with ifAvailable', async () => {
+    await runLives({ name: 'a free name goes', file, covers, run: runIfAvailableCrowd });
+  });
+
+  it('an instance that starts under load makes about one znode for each shared request', async () => {
+    await runLives({ name: 'an instance that starts', file, covers: ['held together'], run: runStartUnderLoad });
   });
 });

@@ -2,6 +2,7 @@
 import { isRetryable } from 'zookeeper-client-ts';
 import { AcquireTimeoutError, type LockAcquireOptions, type Ownership, OwnershipLostError } from 'zookeeper-recipes-ts';
 import type { Holding, Holdings } from './holdings.fixture.ts';
+import { asking, type Claim } from './lock-demand.fixture.ts';
 import { type Actor, FAULTS, GaveUp, type RecipeWorld } from './recipe-world.fixture.ts';
 
 /** What a profile of locks has to have met. */
@@ -9,6 +10,7 @@ export const LOCK_MARKS = [
   ...FAULTS,
   'frozen while holding',
   'granted',
+  'served in time',
   'lost while holding',
   'timed out',
   'gave up',
@@ -19,15 +21,27 @@ export interface Lock<Grant> {
   acquire(options: LockAcquireOptions): Promise<Grant>;
 }
 
-/** Undefined if it came to nothing, in one of the ways that are promised. */
-export async function acquired<Grant>(run: RecipeWorld, actor: Actor, lock: Lock<Grant>): Promise<Grant | undefined> {
+/**
+ * Undefined if it came to nothing, in one of the ways that are promised.
+ * @param claim undefined if the caller reports to the check of progress itself
+ */
+export async function acquired<Grant extends Pick<Ownership, 'signal'>>(
+  run: RecipeWorld,
+  actor: Actor,
+  lock: Lock<Grant>,
+  claim: Claim | undefined,
+): Promise<Grant | undefined> {
   const options = {
     ...(actor.chance(0.3) && { timeoutMs: actor.between([0, 3000]) }),
     ...(actor.chance(0.2) && { signal: actor.abortAfter([0, 3000]) }),
   };
+  const ask = claim && asking(run, actor, claim);
   try {
-    return await lock.acquire(options);
+    const grant = await lock.acquire(options);
+    ask?.granted(grant.signal);
+    return grant;
   } catch (error) {
+    ask?.withdrawn();
     if (error instanceof AcquireTimeoutError) run.mark('timed out');
     else if (error instanceof GaveUp) run.mark('gave up');
     else if (error instanceof OwnershipLostError || isRetryable(error)) run.mark('failed');
@@ -62,7 +76,7 @@ export async function takeTurn(
   lock: Lock<Ownership>,
   mode?: string,
 ): Promise<void> {
-  const held = await acquired(run, actor, lock);
+  const held = await acquired(run, actor, lock, holdings.claimOf(mode));
   if (held === undefined) return;
   const holding = holdings.granted(actor, held, mode);
   await workWith(actor, holdings, holding);

@@ -69,6 +69,10 @@ export interface RecipeWorldOptions extends Life {
   readonly workMs?: number;
   /** Whether every second client takes the server for ZooKeeper 3.5. */
   readonly hasOldClients?: boolean;
+  /** Whether each client knows its `host:pid`, with a new pid at each start. */
+  readonly hasProcessNames?: boolean;
+  /** Default: drawn from the seed. */
+  readonly sessionTimeoutMs?: number;
   /** Which versions the znodes of two seeds in five soon pass. Their children's numbers wrap too. Default: both ends. */
   readonly versionEnds?: readonly OldAge['versionEnd'][];
 }
@@ -95,6 +99,7 @@ interface ActorOptions {
   readonly policy: 'standard' | 'lease' | 'proven';
   readonly servers: readonly string[];
   readonly isOld: boolean;
+  readonly hasProcessName: boolean;
   /** Whether the server is down, or a partition hides it. */
   readonly isCutOff: () => boolean;
 }
@@ -113,7 +118,7 @@ export class Actor {
   readonly #random: SeededRandom;
 
   constructor(world: World, harm: Harm, name: string, options: ActorOptions) {
-    const { faults, sessionTimeoutMs, policy, servers, isOld, isCutOff } = options;
+    const { faults, sessionTimeoutMs, policy, servers, isOld, hasProcessName, isCutOff } = options;
     this.name = name;
     this.#faults = faults;
     this.process = world.spawn(name, { usesPromises: true });
@@ -132,7 +137,12 @@ export class Actor {
       .retryPolicy(new ExponentialBackoffRetry(100, 4))
       .ensembleTracker(false)
       .zookeeperCompatibility(isOld ? 'ZOOKEEPER_3_5' : 'LATEST')
-      .ports({ clock, transport: tap, random })
+      .ports({
+        clock,
+        transport: tap,
+        random,
+        ...(hasProcessName && { processName: `${name}:${this.process.incarnation}` }),
+      })
       .build();
   }
 
@@ -190,6 +200,7 @@ export class RecipeWorld {
   readonly #ownerOf = new Map<SessionId, Actor>();
   /** Still to come. */
   #strike: Strike | undefined;
+  readonly #hasFaults: boolean;
   #disturbances = 0;
   #eventsOfWork = 0;
   readonly #servers: Servers;
@@ -205,6 +216,7 @@ export class RecipeWorld {
     this.world = new World({ seed, trace: process.env.SIM_TRACE !== undefined, network: { chop } });
     this.#workMs = workMs;
     this.#strike = strike;
+    this.#hasFaults = !isCalm || strike !== undefined;
     const drawn = (name: string): boolean => !isCalm && new Draws(seed, `fault/${name}`).chance(0.5, 0);
     this.#faults = {
       freezes: drawn('freezes'),
@@ -216,7 +228,7 @@ export class RecipeWorld {
       deaths: drawn('deaths'),
     };
     this.#servers = new Servers(this.world, policy === 'proven' ? 3 : 1);
-    this.#sessionTimeoutMs = this.#draws.between(SESSION_TIMEOUTS_MS, 1);
+    this.#sessionTimeoutMs = options.sessionTimeoutMs ?? this.#draws.between(SESSION_TIMEOUTS_MS, 1);
     this.harm = new Harm(this.world, (what) => this.mark(what));
     this.#newActor = (index) => {
       const name = `c${index + 1}`;
@@ -226,6 +238,7 @@ export class RecipeWorld {
         policy: policy ?? 'standard',
         servers: this.#servers.names,
         isOld: hasOldClients && index % 2 === 0,
+        hasProcessName: options.hasProcessNames ?? false,
         isCutOff: () => this.#servers.areTroubled || this.#partitioned.has(name),
       });
     };
@@ -294,6 +307,20 @@ export class RecipeWorld {
   /** The server has had the time to read what it had written. */
   get isServing(): boolean {
     return this.#servers.areServing;
+  }
+
+  /** Whether a fault hinders a living program, or has just done so: its client may still be in the pause of a retry. */
+  get isRecovering(): boolean {
+    const recovers = (actor: Actor) => !isDead(actor) && actor.party.undisturbedMs < WAIT_SLACK_MS;
+    return this.#hasFaults && this.actors.some(recovers);
+  }
+
+  /** Whether the server still has a session whose program has died or given it up. Its znodes stay until it expires. */
+  get hasAbandonedSession(): boolean {
+    return [...this.#liveSessions].some((id) => {
+      const owner = this.#ownerOf.get(id);
+      return owner !== undefined && (isDead(owner) || owner.client.sessionId !== id);
+    });
   }
 
   /**
