@@ -7,6 +7,7 @@ import { describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { checkFullQueue, FULL_QUEUES, setQuota } from '../../support/recipes/full-queue.fixture.ts';
+import { contendForNames, tryHeldNames } from '../../support/recipes/mixed-versions.fixture.ts';
 import { raceForNames } from '../../support/recipes/name-race.fixture.ts';
 import { describeSince, isSince } from '../releases.ts';
 import { IDS, jobsIn, leaveJobs, PATH, withoutTimes } from './left-jobs.js';
@@ -412,6 +413,15 @@ describeRecipe('lockManager', () => {
     writesWhatItWrote(
       (version) => new Promise((held, failed) => request(version, [NAME, 'a'], () => new Promise(held)).catch(failed)),
     );
+
+    inBothOrders('ifAvailable refuses a held name, and gets it after the release', (one, other, server) =>
+      tryHeldNames(server.connectString, one, other),
+    );
+
+    it('lists and requests with ifAvailable of both versions take turns', async () => {
+      await using server = await TestingServer.start({ containerCheckIntervalMs: 100 });
+      await contendForNames(server.connectString, versions);
+    });
 
     inBothOrders('it holds each name, and opposite orders cause no deadlock', async (one, other) => {
       const isFree = (names) => request(other, names, { ifAvailable: true }, (lock) => lock !== null);

@@ -1,7 +1,9 @@
 /** No znode has the plan of `shards`, so both versions must compute the same one from the members. */
-import { expect } from 'vitest';
+import { expect, it } from 'vitest';
+import { TestingServer } from 'zookeeper-server-ts/testing';
+import { DEPLOYMENTS, deployShards } from '../../support/recipes/mixed-versions.fixture.ts';
 import { describeSince } from '../releases.ts';
-import { inBothOrders, untilAborted, writesWhatItWrote } from './versions.ts';
+import { inBothOrders, untilAborted, versions, writesWhatItWrote } from './versions.ts';
 
 describeSince('dd7f5f9', 'shards', () => {
   writesWhatItWrote(
@@ -11,6 +13,14 @@ describeSince('dd7f5f9', 'shards', () => {
       await expect.poll(() => instance.ownedKeys.size).toBe(3);
     },
     (line) => line.replace(/(?<=members\/<uuid>_)[\da-f]+/, '<session>'),
+  );
+
+  it.each(DEPLOYMENTS)(
+    '$to instances replace $from ones, and share the keys with them (even: $even)',
+    async (deployment) => {
+      await using server = await TestingServer.start();
+      await deployShards(server.connectString, versions, deployment);
+    },
   );
 
   inBothOrders('all instances agree on the owners, and each key has one at a time', async (one, other) => {
