@@ -1,6 +1,13 @@
 /** The entry point `zookeeper-client-ts/internal`: what the recipes share with the client. Any version may change it. */
 
-export { isError, OpCode, sequenceSuffix, shareClasses, withJson } from 'zookeeper-protocol-ts';
+export {
+  FRAME_BYTES_MAX_DEFAULT,
+  isError,
+  OpCode,
+  sequenceSuffix,
+  shareClasses,
+  withJson,
+} from 'zookeeper-protocol-ts';
 export { type TimedHandler, testTimeOf } from 'zookeeper-protocol-ts/internal';
 export {
   AsyncScopes,
@@ -23,6 +30,7 @@ export {
 export { checkMethods } from './check-methods.ts';
 export { ChurnMap } from './churn-map.ts';
 export { ACCESS } from './connection/access.ts';
+export { FRAME_LIMITS, type FrameLimits } from './connection/frame-limits.ts';
 export {
   describeIssues,
   describeRejection,
@@ -46,6 +54,7 @@ export {
 } from './events/listenable.ts';
 export { describeFailure, readFailure } from './failure.ts';
 export { toFailureEntry } from './failure-line.ts';
+export { failsAllWrites, isOutage, isSessionOver, isTransient } from './failure-table.ts';
 export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
 export { closeAtExit } from './framework/close-at-exit.ts';
 export { getOrCreate } from './get-or-create.ts';

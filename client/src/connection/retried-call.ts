@@ -19,13 +19,14 @@ import {
   isZooKeeperError,
   OperationTimeoutError,
 } from '../errors.ts';
+import { isRetryable, isTransient } from '../failure-table.ts';
 import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import { describeError } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
 import { FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
 import type { CallAttempt, OperationOptions } from '../operations/operation-options.ts';
-import { isRetryable, type RetryPolicy } from '../retry.ts';
+import type { RetryPolicy } from '../retry.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
 import { followCall } from '../test-time/waits.ts';
 import { checkMs, checkSignal } from '../zookeeper/arguments.ts';
@@ -241,7 +242,7 @@ class RetriedCall<T> implements Caller, PendingCall {
   #nextDelayMs(error: unknown): number | undefined {
     if (!isZooKeeperError(error) || this.#options[ONE_ATTEMPT]) return undefined;
     if (this.#isLasting()) {
-      if (!isRetryable(error) && !hasCode(error, 'NOT_READ_ONLY', 'THROTTLED_OP')) return undefined;
+      if (!isTransient(error)) return undefined;
       // Without a connection, waiting for the next one is pause enough.
       return this.#isReady() && this.attemptNumber > 1 ? LASTING_PAUSE_MS : 0;
     }

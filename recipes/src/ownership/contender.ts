@@ -1,137 +1,59 @@
 /**
  * The algorithm of all locks and both elections (ZooKeeper recipes, "Locks", "Shared Locks" and "Leader Election";
- * Curator's `LockInternals`). {@link Contender.#step} has all of it: join the line, wait for the blockers, confirm, grant.
+ * Curator's `LockInternals`). {@link Contender.#step} has it all: create, find the predecessors, watch, confirm, grant.
  *
  * Related Curator bugs: CURATOR-604, 696 (znodes of an earlier session), 724 (the path has vanished), 644 and 645 (keep
  * the place over a reconnect), 45, 79, 205 (a cancelled wait leaves nothing behind), 41 (the first error is the one
  * thrown), 307 and 211 (not being in the list is a case).
  */
-import { type CuratorFramework, hasCode, InvalidArgumentError } from 'zookeeper-client-ts';
-import { CLEAN_UP, type NewChild } from 'zookeeper-client-ts/internal';
-import { unlessAborted } from '../waiting/pause.ts';
-import { AGAIN, done, type Next, PAUSE, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
-import { turnToStart } from '../waiting/starts.ts';
-import { Entrance } from './entrance.ts';
-import { type Naming, type NamingOptions, namingOf } from './naming.ts';
-import type { OwnedZnode, OwnedZnodeOptions } from './owned-znode.ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { type Next, RecipeLoop } from '../waiting/recipe-loop.ts';
+import { type Call, LockNodes, type LockNodesOptions } from './lock-nodes.ts';
+import type { OwnedZnode } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
-import { Standing } from './standing.ts';
 
-export interface ContenderOptions
-  extends NamingOptions,
-    Pick<OwnedZnodeOptions, 'id' | 'onData'>,
-    Pick<NewChild, 'creator'> {
-  /** For many paths that come and go: it joins and leaves through the {@link Entrance}. Not with `plainName`. */
-  readonly usesEntrance?: boolean | undefined;
-  /**
-   * This client's next contender follows it without waiting for the server. The recipe promises that its handles never
-   * downgrade or make a `transaction`: a resent one could still find the znode that was given up.
-   */
-  readonly handsOver?: boolean | undefined;
-}
+export type ContenderOptions = LockNodesOptions;
 
-interface Request {
-  readonly signal: AbortSignal;
-  /** Whether it waits for other contenders. It always waits for a server. */
-  readonly mayWait: boolean;
+interface Request extends Call {
   readonly onRefusal?: ((error: unknown) => void) | undefined;
 }
 
 /** One contender, with one `acquire` at a time, and at most one znode in each of its lines. */
 export class Contender {
-  readonly #client: CuratorFramework;
-  readonly #options: ContenderOptions;
-  readonly #lines: readonly { readonly path: string; readonly naming: Naming }[];
-  readonly #entrance: Entrance | undefined;
   readonly #loop: RecipeLoop;
-  /** Those of the latest acquire, one for each line. Either all have a znode, or none. */
-  #standings: readonly Standing[] = [];
+  readonly #nodes: LockNodes;
+  readonly #report: (error: unknown) => void;
 
-  /** @param paths several need `usesEntrance`, and must differ */
+  /** @param paths several need `isBatched`, and must differ */
   constructor(client: CuratorFramework, paths: string | readonly string[], options: ContenderOptions) {
     const all = typeof paths === 'string' ? [paths] : paths;
-    this.#client = client;
-    this.#options = options;
-    this.#lines = all.map((path) => ({ path, naming: namingOf(client, path, options) }));
-    this.#entrance = options.usesEntrance ? Entrance.of(client) : undefined;
     this.#loop = new RecipeLoop(client, all[0] ?? '');
-    if (all.length > 1 && this.#entrance === undefined) {
-      throw new InvalidArgumentError('client', 'it is of an earlier version, which locks no list of names: upgrade it');
-    }
+    this.#nodes = new LockNodes(client, all, options, this.#loop.wake);
+    this.#report = options.report;
   }
 
   /**
    * Each contender creates an ephemeral sequential znode. Sorted by number, these znodes form the line. A contender
-   * owns when no earlier one blocks it. This is safe:
+   * owns when it has no predecessor, which is an earlier one that blocks it. This is safe:
    * 1. Numbers only rise. So a list that shows our znode shows all that can ever block it. A new folder has no others.
-   * 2. A blocker is struck off only when the server has said that it is gone, or when it is this client's own and can
-   *    never grant again. A wake-up grants nothing.
-   * 3. Our znode is watched, and events arrive in order, so it existed when its last blocker went. Or it was just made.
+   * 2. A predecessor is struck off only when the server has said that it is gone, or when it is this client's own and
+   *    can never grant again. A wake-up grants nothing.
+   * 3. Our znode is watched, and events arrive in order, so it existed when its last predecessor went. Or it is new.
    * 4. The handle holds only in the znode's own session, and only while that session is certain to live.
-   *
-   * A contender joins all its lines in one transaction. So it waits only for older ones, and no cycle of waits arises.
    */
-  async #step({ signal, mayWait }: Request): Promise<Next<Ownership[] | undefined>> {
-    const standings = this.#standings;
-    if (this.znode === undefined) {
-      if (!standings.every((standing) => standing.mayJoin())) return SLEEP;
-      if (!(await this.#join(signal, mayWait))) return PAUSE;
-    }
-    const places = Standing.takePlaces(standings, mayWait);
-    if (places !== 'taken') return places === 'lost' ? this.#startOver() : SLEEP;
-    for (const standing of standings) {
-      const blockers = standing.isFirst ? [] : await standing.blockers(signal);
-      if (blockers === undefined) return this.#startOver();
-      if (blockers.length === 0) continue;
-      if (!mayWait) return done(undefined);
-      return (await standing.watch(blockers, signal)) ? SLEEP : this.#startOver();
-    }
-    if (!standings.every(isConfirmed) && !(await this.#confirm(signal))) return this.#startOver();
-    // Many grants that share a reply, or need none, would not let the event loop turn.
-    if (this.#options.usesEntrance) await turnToStart(this.#client.clock);
-    // An earlier caller may have lost its place meanwhile.
-    if (!standings.every(isConfirmed) || Standing.takePlaces(standings, mayWait) !== 'taken') return AGAIN;
-    const handles = standings.flatMap(({ znode }) => znode?.grant() ?? []);
-    if (handles.length < standings.length) return this.#startOver();
-    return handles.every((handle) => handle.isHeld()) ? done(handles) : PAUSE;
-  }
-
-  /** False if the server is too busy. */
-  async #join(signal: AbortSignal, mayWait: boolean): Promise<boolean> {
-    const [standings, options] = [this.#standings, this.#options];
-    // A znode that this client has given up, and is still deleting, would pass for another contender.
-    const cleanUp = mayWait ? undefined : this.#client[CLEAN_UP];
-    if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
-    for (const standing of standings) standing.noteJoining();
-    try {
-      if (this.#entrance === undefined) {
-        Entrance.flush(this.#client);
-        await standings[0]?.join(options, signal);
-      } else {
-        const joined = await this.#entrance.join({ lines: standings, options, signal, wake: this.#loop.wake });
-        for (const [index, each] of joined.entries()) standings[index]?.noteJoined(each);
-      }
-      return true;
-    } catch (error) {
-      for (const standing of standings) standing.leave();
-      if (hasCode(error, 'THROTTLED_OP')) return false;
-      throw error;
-    }
-  }
-
-  /** False if one of our znodes is gone. */
-  async #confirm(signal: AbortSignal): Promise<boolean> {
-    return (await Promise.all(this.#standings.map(({ znode }) => znode?.confirm({ signal })))).every(Boolean);
-  }
-
-  async #startOver(): Promise<Next<never>> {
-    await this.leave().catch(this.#options.report);
-    return AGAIN;
+  async #step(call: Call): Promise<Next<Ownership[] | undefined>> {
+    const nodes = this.#nodes;
+    const next = await nodes.createInCallOrder(call);
+    if (next !== undefined) return next;
+    const predecessors = await nodes.findPredecessors(call);
+    if (predecessors === 'lost') return await nodes.startOver();
+    if (predecessors === 'none') return await nodes.confirmAndGrant(call);
+    return call.mayWait ? await nodes.watch(predecessors, call) : nodes.refuse(predecessors);
   }
 
   /** That of the first line. */
   get znode(): OwnedZnode | undefined {
-    return this.#standings[0]?.znode;
+    return this.#nodes.znode;
   }
 
   /**
@@ -157,7 +79,7 @@ export class Contender {
    */
   async acquireWithRetries({ signal, onRefusal }: Omit<Request, 'mayWait'>): Promise<Ownership> {
     const leaveAndTell = (error: unknown): void => {
-      this.leave().catch(this.#options.report);
+      this.leave().catch(this.#report);
       onRefusal?.(error);
     };
     return (await this.acquireAll({ signal, mayWait: true, onRefusal: leaveAndTell }))?.[0] as Ownership;
@@ -165,38 +87,26 @@ export class Contender {
 
   /** Like {@link acquire} or {@link tryAcquire}, with a handle for each line. */
   async acquireAll(request: Request): Promise<Ownership[] | undefined> {
-    const standings = this.#enterLines(request);
+    const nodes = this.#nodes.enterLines({ keepsCallOrder: request.onRefusal === undefined });
     try {
       const handles = await this.#loop.run(() => this.#step(request), request);
       request.signal.throwIfAborted();
-      for (const standing of standings) standing.endCall();
+      for (const node of nodes) node.endCall();
       if (handles === undefined) await this.leave();
-      else for (const standing of standings) standing.stopWaiting({ isGranted: true });
+      else for (const node of nodes) node.stopWaiting({ isGranted: true });
       return handles;
     } catch (error) {
-      for (const standing of standings) standing.endCall();
+      for (const node of nodes) node.endCall();
       // The caller must see the first error, not one from the clean-up.
-      await this.leave().catch(this.#options.report);
+      await this.leave().catch(this.#report);
       throw error;
     } finally {
-      for (const { line } of standings) line.exit();
+      for (const { line } of nodes) line.exit();
     }
   }
 
   /** Leaves the lines and gives up what is held. Can't be cancelled. Settles as {@link Ownership.release} does. */
-  async leave(): Promise<void> {
-    await Promise.all(this.#standings.map((standing) => standing.leave()));
-  }
-
-  #enterLines({ onRefusal }: Request): readonly Standing[] {
-    const [client, earlier, { wake }] = [this.#client, this.#standings, this.#loop];
-    const [keepsCallOrder, handsOver] = [onRefusal === undefined, this.#options.handsOver === true];
-    this.#standings = this.#lines.map(
-      ({ path, naming }, index) =>
-        new Standing({ client, path, naming, znode: earlier[index]?.znode, keepsCallOrder, handsOver, wake }),
-    );
-    return this.#standings;
+  leave(): Promise<void> {
+    return this.#nodes.leave();
   }
 }
-
-const isConfirmed = ({ znode }: Standing): boolean => znode?.isConfirmed ?? false;

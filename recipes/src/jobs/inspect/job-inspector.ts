@@ -1,12 +1,13 @@
 /** Reads a job queue for a program. It writes nothing, so a queue that does not exist is simply empty. */
 import { hasCode } from 'zookeeper-client-ts';
+import { toGroups } from '../../requests/batches.ts';
+import { Reader } from '../../requests/reader.ts';
 import type { QueueBacklog } from '../../work/backlog.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { type Ended, Expiry, LINGER_MS } from '../store/keep.ts';
 import type { Shelf } from '../store/layout.ts';
 import { filledFolders, firstToList, type JobCounts, listAll, sizeOf, toCounts } from '../store/listing.ts';
 import { type Claim, Locator } from '../store/locate.ts';
-import { Reader } from '../store/reader.ts';
 import { decodeNote, decodeRecord, type JobRecord } from '../store/record.ts';
 import { decodeSettings, type JobLimits, NO_LIMITS, type Settings } from '../store/settings.ts';
 import { RECORD_BYTES_MAX } from '../store/stored-bytes.ts';
@@ -111,8 +112,8 @@ export class JobInspector<T, Result> {
     if (survey === undefined) return [];
     const entries = await this.#list(survey, state, page);
     const jobs: JobInfo<T, Result>[] = [];
-    for (let from = 0; from < entries.length; from += READS_MAX) {
-      const reading = entries.slice(from, from + READS_MAX).map(async (entry) => {
+    for (const group of toGroups(entries, READS_MAX)) {
+      const reading = group.map(async (entry) => {
         const record = await readRecord(survey, entry);
         const isCurrent = record && (entry.claim !== undefined || record.ticket.name === entry.ticket.name);
         if (!isCurrent || (record.end?.state ?? state) !== state) return undefined;

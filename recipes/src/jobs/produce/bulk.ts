@@ -5,12 +5,13 @@
  * What must always hold: a list only names the jobs. Each is read again, and left alone if it has changed since.
  */
 import { hasCode } from 'zookeeper-client-ts';
+import { toGroups } from '../../requests/batches.ts';
+import { Reader } from '../../requests/reader.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
 import type { DraftJob } from '../store/draft.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout, Shelf } from '../store/layout.ts';
 import { listSorted, sum } from '../store/listing.ts';
-import { Reader } from '../store/reader.ts';
 import { isTick } from '../store/stored-schedule.ts';
 import { readPrefixed, readTicket, type Ticket, timeOf } from '../store/ticket.ts';
 import { type Edit, remove, runAgain } from './edits.ts';
@@ -98,7 +99,7 @@ async function* list(scope: BulkScope, state: BulkState, shelf: Shelf, before: n
   for (let after = ''; left > 0; left -= LISTED_MAX) {
     const names = (await listSorted(reader, folders, { count: LISTED_MAX, after })).map(({ name }) => name);
     const tickets = names.filter(isWanted).flatMap((name) => (isTimed ? readPrefixed(name) : readTicket(name)) ?? []);
-    for (let from = 0; from < tickets.length; from += CHANGES_MAX) yield tickets.slice(from, from + CHANGES_MAX);
+    yield* toGroups(tickets, CHANGES_MAX);
     after = names.at(-1) ?? after;
   }
 }

@@ -3,8 +3,8 @@
  * last job, and no job is left to delete that. The first worker does it. When the limits change, it also brings back the
  * jobs that the former ones have parked.
  */
-import { ANY_LENGTH } from '../../children/listing.ts';
 import { fromZnodeName } from '../../children/znode-names.ts';
+import { toGroups } from '../../requests/batches.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, pollUntil, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
@@ -36,10 +36,10 @@ export class SeatsSweep {
     const hasNewLimits = limits !== this.#sweptUnder;
     if (now < this.#dueAt && !hasNewLimits) return sleepFor(Math.ceil(this.#dueAt - now));
     const { seats } = layout;
-    const names = await this.#watches.read(seats, (watcher) => client.getChildren(seats, { ...ANY_LENGTH, watcher }));
+    const names = await this.#watches.children(seats);
     const keys = names.flatMap((name) => fromZnodeName(name) ?? []);
-    for (let from = 0; from < keys.length; from += CHANGES_MAX)
-      await Promise.all(keys.slice(from, from + CHANGES_MAX).map((key) => this.#tidy(key, hasNewLimits)));
+    for (const group of toGroups(keys, CHANGES_MAX))
+      await Promise.all(group.map((key) => this.#tidy(key, hasNewLimits)));
     this.#sweptUnder = limits;
     if (names.length === 0) return SLEEP;
     const intervalMs = Math.max(INTERVAL_MS, names.length * INTERVAL_MS_PER_KEY);

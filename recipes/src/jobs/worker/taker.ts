@@ -6,11 +6,11 @@
  * - A job's trouble stays with that job: it fails, or is set aside. The other jobs go on.
  */
 import { type CuratorFramework, hasCode, type SessionId, type Zxid } from 'zookeeper-client-ts';
-import { ChurnMap } from 'zookeeper-client-ts/internal';
+import { ChurnMap, isOutage, isSessionOver } from 'zookeeper-client-ts/internal';
 import type { Ownership } from '../../ownership/ownership.ts';
+import { Reader } from '../../requests/reader.ts';
 import { DeserializationError, deserialize } from '../../serializer/serializer.ts';
 import { GrowingPause } from '../../waiting/growing-pause.ts';
-import { isOutage } from '../../waiting/outage.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
 import { type Next, PAUSE, SLEEP } from '../../waiting/recipe-loop.ts';
 import { TooManyCrashesError } from '../../work/failure-policy.ts';
@@ -20,7 +20,6 @@ import type { NotTaken, Place, Take as TakeResult } from '../../work/supply.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout } from '../store/layout.ts';
 import type { Claim } from '../store/locate.ts';
-import { Reader } from '../store/reader.ts';
 import type { JobRecord } from '../store/record.ts';
 import { scheduleOfTicket } from '../store/stored-schedule.ts';
 import { readTicket, type Ticket } from '../store/ticket.ts';
@@ -377,4 +376,4 @@ export class Taker<T, Result> implements AttemptScope<T> {
 
 /** The claim is no longer ours to end. The worker's calls outlast every outage that its session outlasts. */
 const isOver = (error: unknown): boolean =>
-  isOutage(error) || hasCode(error, 'SESSION_FAILED', 'CLIENT_CLOSED') || Object(error).code === 'OWNERSHIP_LOST';
+  isOutage(error) || isSessionOver(error) || Object(error).code === 'OWNERSHIP_LOST';

@@ -3,7 +3,6 @@
  * server check the {@link Roster.gate}.
  */
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
-import { ANY_LENGTH } from '../../../children/listing.ts';
 import { RecipeStateError } from '../../../lifecycle/recipe-state.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { type JobLayout, unchangedOp } from '../../store/layout.ts';
@@ -47,7 +46,7 @@ export class Roster {
     const client = this.#client;
     const watches = this.#watches;
     if (!watches.has(workers)) {
-      const names = await watches.read(workers, (watcher) => client.getChildren(workers, { ...ANY_LENGTH, watcher }));
+      const names = await watches.children(workers);
       this.workers = names.sort();
       this.rank = names.indexOf(this.worker);
     }

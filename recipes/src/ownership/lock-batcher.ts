@@ -14,18 +14,19 @@ import {
   bookkeeping,
   type CreatedTogether,
   getOrCreate,
+  isOutage,
   type NewChild,
-  OpCode,
   TOGETHER,
   type Together,
 } from 'zookeeper-client-ts/internal';
-import { isOutage } from '../waiting/outage.ts';
+import { type BatchLimits, toBatches } from '../requests/batches.ts';
+import { mayReadTogether, tryReadTogether } from '../requests/reader.ts';
 import { TurnBatches } from '../waiting/turn-batches.ts';
+import { DeferredWatch, NewZnodes } from './deferred-watch.ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
 import { type KnownFolder, KnownFolders } from './known-folders.ts';
 import type { Line } from './line.ts';
 import type { Naming } from './naming.ts';
-import { Newness, NewZnodes } from './newness.ts';
 import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
 
 /** A contender that joins one line or several. */
@@ -66,13 +67,11 @@ interface Leave {
 const TRANSACTION_BYTES_MAX = 14 * 1024;
 /** What the operations for a znode and its folder take, besides paths and data. */
 const ZNODE_BYTES = 200;
-/** So few lists are not worth a multiRead, whose result the lines do not keep. */
-const SINGLE_LISTS_MAX = 2;
 const FUTILE_ATTEMPTS_MAX = 10;
 
-const entrances = new WeakMap<CuratorFramework, Entrance>();
+const batchers = new WeakMap<CuratorFramework, LockBatcher>();
 
-export class Entrance {
+export class LockBatcher {
   readonly #client: CuratorFramework;
   readonly #together: Together;
   readonly #folders = new KnownFolders();
@@ -89,10 +88,10 @@ export class Entrance {
   }
 
   /** Undefined for a client of an earlier version, in another copy of the package. */
-  static of(client: CuratorFramework): Entrance | undefined {
-    const known = entrances.get(client);
+  static of(client: CuratorFramework): LockBatcher | undefined {
+    const known = batchers.get(client);
     const together = known ? undefined : bookkeeping(client)[TOGETHER];
-    return together ? getOrCreate(entrances, client, () => new Entrance(client, together)) : known;
+    return together ? getOrCreate(batchers, client, () => new LockBatcher(client, together)) : known;
   }
 
   /** One attempt, in the order of `lines`. If it rejects, no znode stays behind. A sent request outlasts the signal. */
@@ -105,15 +104,15 @@ export class Entrance {
 
   /** Sends what waits for the end of the turn, so that the client's next request comes after it. */
   static flush(client: CuratorFramework): void {
-    const entrance = entrances.get(client);
-    if (entrance !== undefined) entrance.#flush();
+    const batcher = batchers.get(client);
+    if (batcher !== undefined) batcher.#flush();
   }
 
   #flush(): void {
     const [joins, leaves] = [this.#joins, this.#leaves];
     this.#joins = [];
     this.#leaves = [];
-    for (const some of toTransactions(leaves, bytesOfLeave)) void this.#sendLeaves(some);
+    for (const some of toBatches(this.#client, leaves, LEAVES)) void this.#sendLeaves(some);
     if (joins.length > 0) this.#sendJoins(joins);
   }
 
@@ -122,10 +121,10 @@ export class Entrance {
     const toList = new Set<Line>();
     for (const { signal, reject } of joins) if (signal.aborted) reject(signal.reason);
     const wanted = joins.filter(({ signal }) => !signal.aborted);
-    for (const some of toTransactions(wanted, bytesOfJoin, foldersOf)) {
+    for (const some of toBatches(this.#client, wanted, JOINS)) {
       const children = some.flatMap((join) => this.#toChildren(join));
       const unknown = children.filter(({ makesFolder, line }) => !makesFolder && !line.hasWaiters);
-      const isJoined = unknown.length > SINGLE_LISTS_MAX && this.#offersMultiRead();
+      const isJoined = mayReadTogether(this.#client, unknown.length);
       const toRead: string[] = [];
       for (const { line, folder } of unknown) {
         if (isJoined && line.isForOne) toRead.push(folder);
@@ -176,8 +175,8 @@ export class Entrance {
       const toJoined = ({ known, makesFolder }: Child): Joined => {
         const created = { path: paths[index++] ?? '', stat };
         const remove = (path: string) => this.#leave(path, known);
-        const newness = new Newness(this.#newZnodes, stateChanges, wake);
-        const znode = new OwnedZnode(this.#client, created, { id, onData, remove }, newness);
+        const deferred = new DeferredWatch(this.#newZnodes, stateChanges, wake);
+        const znode = new OwnedZnode(this.#client, created, { id, onData, remove }, deferred);
         return { znode, isAlone: makesFolder || (onlyChildren?.has(znode.name) ?? false) };
       };
       resolve(children.slice(index, index + lines.length).map(toJoined));
@@ -203,16 +202,10 @@ export class Entrance {
     return (await bookkeeping(this.#client).checkExists(path, { signal })) !== undefined;
   }
 
-  #offersMultiRead(): boolean {
-    const client = this.#client;
-    return client.lifecycle === 'STARTED' && client.zookeeper.offers(OpCode.multiRead);
-  }
-
   /** Never rejects: a contender that is not known to be alone lists its line, and meets a lasting error then. */
   async #findOnlyChildren(folders: readonly string[]): Promise<ReadonlySet<string>> {
-    const { zookeeper, watchScope } = this.#client;
-    const reads = folders.map((path) => ({ kind: 'getChildren', path: watchScope.namespace.root + path }) as const);
-    const lists = await zookeeper.multiRead(reads).catch(() => []);
+    const reads = folders.map((path) => ({ kind: 'getChildren', path }) as const);
+    const lists = (await tryReadTogether(this.#client, reads)) ?? [];
     return new Set(
       lists.flatMap((list) => (list.kind === 'getChildren' && list.children.length === 1 ? list.children : [])),
     );
@@ -253,33 +246,26 @@ export class Entrance {
   }
 }
 
-const foldersOf = ({ lines }: Join): string[] => lines.map(({ path }) => path);
+/** As long as the id in a contender's name. */
+const ANY_ID = '00000000-0000-0000-0000-000000000000';
 
-const bytesOfJoin = ({ lines, options }: Join): number =>
-  lines.reduce((sum, { path }) => sum + 2 * path.length + (options.data?.length ?? 0) + ZNODE_BYTES, 0);
+const JOINS: BatchLimits<Join> = {
+  opsOf: ({ lines, options: { data } }) =>
+    lines.flatMap(({ path, naming }) => [
+      { kind: 'create', path, data: '' },
+      { kind: 'create', path: `${path}/_c_${ANY_ID}-${naming.lineName}`, data },
+    ]),
+  weightOf: ({ lines, options }) =>
+    lines.reduce((sum, { path }) => sum + 2 * path.length + (options.data?.length ?? 0) + ZNODE_BYTES, 0),
+  weightMax: TRANSACTION_BYTES_MAX,
+  keysOf: ({ lines }) => lines.map(({ path }) => path),
+};
 
-const bytesOfLeave = ({ path }: Leave): number => 2 * path.length + ZNODE_BYTES;
-
-/** Splits items into transactions, in their order. No two items of a transaction have a key in common. */
-function toTransactions<Item>(
-  items: readonly Item[],
-  bytesOf: (item: Item) => number,
-  keysOf?: (item: Item) => readonly string[],
-): (readonly Item[])[] {
-  if (items.length <= 1) return items.length === 0 ? [] : [items];
-  const transactions: Item[][] = [];
-  const taken = new Set<string>();
-  let bytes = Number.POSITIVE_INFINITY;
-  for (const item of items) {
-    const keys = keysOf?.(item) ?? [];
-    bytes += bytesOf(item);
-    if (bytes > TRANSACTION_BYTES_MAX || keys.some((key) => taken.has(key))) {
-      transactions.push([]);
-      taken.clear();
-      bytes = bytesOf(item);
-    }
-    transactions.at(-1)?.push(item);
-    for (const key of keys) taken.add(key);
-  }
-  return transactions;
-}
+const LEAVES: BatchLimits<Leave> = {
+  opsOf: ({ path, known }) => [
+    { kind: 'delete', path },
+    { kind: 'delete', path: known.path },
+  ],
+  weightOf: ({ path }) => 2 * path.length + ZNODE_BYTES,
+  weightMax: TRANSACTION_BYTES_MAX,
+};
