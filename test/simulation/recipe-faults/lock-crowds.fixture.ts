@@ -11,18 +11,19 @@ import { Draws, type Range } from '../../../simulator/src/machine/random.ts';
 import type { Life } from '../../support/simulator/policies.fixture.ts';
 import type { Marks } from '../../support/simulator/seeds.fixture.ts';
 import { dueOfReadWriteLock, type HoldingRules, Holdings, inLine } from './holdings.fixture.ts';
-import { asking, GRANTED_WITHIN_MS } from './lock-demand.fixture.ts';
+import { asking, grantedWithinMs } from './lock-demand.fixture.ts';
 import { LockRequests, type Mode } from './lock-requests.fixture.ts';
 import { released } from './recipe-turns.fixture.ts';
 import { type Actor, RecipeWorld } from './recipe-world.fixture.ts';
 
-const LOAD_MS = 1.7 * GRANTED_WITHIN_MS;
+/** The load lasts so many times the allowed wait. */
+const LOAD_FACTOR = 1.7;
 /** The calls of the first round trips may have to join twice. */
 const ZNODES_PER_REQUEST_MAX = 1.3;
 
 function crowdOf(life: Life, clients: Range): RecipeWorld {
   const actors = new Draws(life.seed, 'crowd').between(clients, 0);
-  return new RecipeWorld({ ...life, actors, isCalm: true, workMs: LOAD_MS });
+  return new RecipeWorld({ ...life, actors, isCalm: true, workMs: LOAD_FACTOR * grantedWithinMs(life) });
 }
 
 /** Begins each call without waiting for the earlier ones. Resolves to their number. */

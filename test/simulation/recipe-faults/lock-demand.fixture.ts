@@ -2,11 +2,12 @@
  * P-LOCK: no lock stays free while somebody asks for it. A lock counts as free if it has room for each of those who ask,
  * because any of them may be first in line. A list that waits for a taken name holds up its other names.
  */
+import type { Life } from '../../support/simulator/policies.fixture.ts';
 import { Progress } from './progress.fixture.ts';
 import { type Actor, isDead, type RecipeWorld } from './recipe-world.fixture.ts';
 
-/** About 30 round trips. */
-export const GRANTED_WITHIN_MS = 100;
+/** About 30 round trips. They take twice as long on the three servers of the policy `proven`. */
+export const grantedWithinMs = ({ policy }: Pick<Life, 'policy'>): number => (policy === 'proven' ? 200 : 100);
 /** A refused caller still wants the lock for so long, so that a series of refusals is one wait. */
 const REFUSED_MS = 20;
 /** Any number of readers have room, but no writer beside them. */
@@ -50,7 +51,7 @@ class LockDemand {
   constructor(run: RecipeWorld) {
     this.#run = run;
     const complaint = 'P-LOCK: asked for and free';
-    this.#progress = new Progress(run, { complaint, withinMs: GRANTED_WITHIN_MS, stalled: () => this.#stalled() });
+    this.#progress = new Progress(run, { complaint, withinMs: grantedWithinMs(run), stalled: () => this.#stalled() });
   }
 
   add(call: Call): Ask {

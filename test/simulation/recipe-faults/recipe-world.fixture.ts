@@ -187,6 +187,7 @@ export class RecipeWorld {
   readonly world: World;
   readonly actors: Actor[];
   readonly harm: Harm;
+  readonly policy: Life['policy'];
   readonly #newActor: (index: number) => Actor;
   readonly #sessionTimeoutMs: number;
   /** The actors that a partition hides from the server. */
@@ -214,6 +215,7 @@ export class RecipeWorld {
     this.#draws = new Draws(seed, 'recipe-world');
     const chop = CHOPS[this.#draws.between([0, CHOPS.length - 1], 0)] ?? 'whole';
     this.world = new World({ seed, trace: process.env.SIM_TRACE !== undefined, network: { chop } });
+    this.policy = policy;
     this.#workMs = workMs;
     this.#strike = strike;
     this.#hasFaults = !isCalm || strike !== undefined;
