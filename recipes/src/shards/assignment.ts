@@ -8,7 +8,6 @@
  * - Nobody asks for a claimed key until all who claim keys have seen the present members. One that has not may be dead,
  *   and the newcomer its restart. So a crash loop takes one share with it, and not another at each start.
  */
-import type { Standing } from './key-owner.ts';
 import { type Claim, hasKey, type KeyList, type Member, toKeyList } from './layout.ts';
 import { type Plan, scoreOf, seedOf } from './plan.ts';
 
@@ -31,6 +30,9 @@ export interface Group extends Planned {
   /** How long a healthy instance may take to claim a key. */
   readonly patienceMs: number;
 }
+
+/** How the last request for a key's lock went. It stays `joined` in the pause between two runs, so the key stays. */
+export type Standing = 'asking' | 'joined' | 'refused';
 
 interface Own {
   readonly uuid: string;

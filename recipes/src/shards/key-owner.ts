@@ -11,6 +11,7 @@ import { isInterruption, type Ownership, type OwnershipLostReason } from '../own
 import { GrowingPause } from '../waiting/growing-pause.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import type { Admission } from './admission.ts';
+import type { Standing } from './assignment.ts';
 import { lockPathOf } from './layout.ts';
 import type { RunEnd, RunLog } from './run-log.ts';
 
@@ -28,9 +29,6 @@ export interface KeyScope {
   readonly onStanding: () => void;
   readonly report: (error: unknown) => void;
 }
-
-/** How its last request for the lock went. It stays `joined` in the pause between two runs, so the key stays here. */
-export type Standing = 'asking' | 'joined' | 'refused';
 
 export class KeyOwner {
   readonly #scope: KeyScope;
