@@ -49,6 +49,8 @@ interface Join extends Joiner {
   readonly reject: (error: unknown) => void;
   /** The refusals that no wrong guess explains. */
   futileAttempts: number;
+  /** One for each line, from its first attempt on. The client may forget a folder before the next one. */
+  readonly folders: KnownFolder[];
 }
 
 /** One znode of a transaction. */
@@ -97,7 +99,7 @@ export class LockBatcher {
   /** One attempt, in the order of `lines`. If it rejects, no znode stays behind. A sent request outlasts the signal. */
   join({ lines, options, signal, wake }: Joiner): Promise<Joined[]> {
     return new Promise((resolve, reject) => {
-      this.#joins.push({ lines, options, signal, wake, resolve, reject, futileAttempts: 0 });
+      this.#joins.push({ lines, options, signal, wake, resolve, reject, futileAttempts: 0, folders: [] });
       this.#batches.sendInTime();
     });
   }
@@ -135,9 +137,10 @@ export class LockBatcher {
     for (const line of toList) void line.list();
   }
 
-  #toChildren({ lines, options: { data, creator } }: Join): Child[] {
-    return lines.map(({ path, line, naming }) => {
-      const known = this.#folders.at(path);
+  #toChildren({ lines, folders, options: { data, creator } }: Join): Child[] {
+    return lines.map(({ path, line, naming }, index) => {
+      const known = folders[index] ?? this.#folders.at(path);
+      folders[index] = known;
       return {
         folder: path,
         makesFolder: known.enter(),

@@ -95,6 +95,16 @@ describe('a new name', () => {
   });
 });
 
+it.each([
+  ['too long', ['n'.repeat(2_000)]],
+  ['too many', times(4_500, String)],
+])('names whose folders exist are granted, although they are %s to remember', { tags: ['long'] }, async (_, names) => {
+  const { run, locks, requestsOf } = await start();
+  await run.perform(() => run.client.transaction(names.map((name) => run.client.op.create(`/locks/${name}`))));
+  const requests = await requestsOf(() => Promise.all(names.map((name) => locks.request(name, nothing))));
+  expect(requests).toBeLessThan(8 * names.length);
+});
+
 describe('the callers of one client', () => {
   it('follow each other without a watch, each with a higher token', async () => {
     const { locks, requestsOf } = await start();
