@@ -113,7 +113,7 @@ function checkerOf(text) {
 }
 
 /** @returns `failure` of the first test that fails, `cause` if they could not be run; neither if all is well */
-async function runTests(tree, { test, seeds, story }, seed) {
+async function runTests(tree, { test, title, seeds, story }, seed) {
   const report = join(tree, 'report.json');
   rmSync(report, { force: true });
   const environment = {
@@ -122,6 +122,8 @@ async function runTests(tree, { test, seeds, story }, seed) {
     ...(story === undefined ? {} : { SIM_STORY: story }),
   };
   const parameters = [VITEST, 'run', '--bail=1', '--reporter=json', `--outputFile=${report}`, test];
+  // The file's other scenarios would run all their seeds first.
+  if (seeds !== undefined && title !== undefined) parameters.push('-t', title);
   const child = spawn(process.execPath, parameters, {
     cwd: tree,
     env: environment,
