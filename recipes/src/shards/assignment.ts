@@ -5,7 +5,7 @@
  * What must always hold:
  * - An instance gives a key up only to a better one that claims it.
  * - A key that nobody claims goes to the best instance that takes it. Each waits a while for those before it.
- * - Nobody asks for a claimed key until all who claim keys have seen the present members. One that has not may be dead,
+ * - Nobody asks for a claimed key until all who want keys have seen the present members. One that has not may be dead,
  *   and the newcomer its restart. So a crash loop takes one share with it, and not another at each start.
  */
 import { type Claim, hasKey, type KeyList, type Member, toKeyList } from './layout.ts';
@@ -74,7 +74,7 @@ export function assign(group: Group, own: Own, before: Assignment | undefined): 
     if (own.isDraining || self === undefined || !plan.has(fingerprint)) return false;
     if (rival !== undefined) {
       // The requests that a draining instance still answers may need its keys.
-      if (plan.get(fingerprint) !== self || claims.get(rival.uuid)?.isDraining) return false;
+      if (plan.get(fingerprint) !== self || claims.get(rival.uuid)?.state === 'draining') return false;
       heldUpBy = others.silentClaimant;
       return heldUpBy === undefined;
     }
@@ -92,9 +92,15 @@ export function assign(group: Group, own: Own, before: Assignment | undefined): 
 
   const claimed = toClaimed(own, keys, owners);
   if (self !== undefined) for (const fingerprint of claimed) owners.set(fingerprint, self);
-  const claim = { keys: toKeyList(claimed), roster, isDraining: own.isDraining };
+  const state = keys.size > 0 ? 'asking' : 'idle';
+  const claim: Claim = { keys: toKeyList(claimed), roster, state: own.isDraining ? 'draining' : state };
   return { keys, claim, owners, freeSince, nextTurnAt, heldUpBy };
 }
+
+/** Whether the plan gives a member a key that it doesn't take, beside a member that goes by the plan alone. */
+export const strandsKeys = ({ members, claims, plan }: Group, uuid: string, { owners }: Assignment): boolean =>
+  members.some((member) => !claims.has(member.uuid)) &&
+  [...plan].some(([key, member]) => member.uuid === uuid && !owners.has(key));
 
 /** Thousands of locks take a while. So a free key is claimed ahead of its lock, unless locks are being refused. */
 function toClaimed(own: Own, keys: ReadonlySet<string>, rivals: ReadonlyMap<number, Member>): number[] {
@@ -109,7 +115,7 @@ function toClaimed(own: Own, keys: ReadonlySet<string>, rivals: ReadonlyMap<numb
 
 /** The members beside one instance. */
 class Others {
-  /** One that claims keys, and has not seen the present members. */
+  /** One that may have locks, and has not seen the present members. */
   readonly silentClaimant: Member | undefined;
   readonly #group: Group;
   readonly #self: Member | undefined;
@@ -126,7 +132,7 @@ class Others {
       const claim = claims.get(member.uuid);
       return claim === undefined || member === self ? [] : [{ member, claim }];
     });
-    const isSilent = (claim: Claim) => claim.roster !== roster && claim.keys.fingerprints.length > 0;
+    const isSilent = (claim: Claim) => claim.roster !== roster && claim.state !== 'idle';
     this.silentClaimant = this.#claiming.find(({ claim }) => isSilent(claim))?.member;
   }
 
@@ -157,7 +163,7 @@ class Others {
     const rank = this.#rank(key, self);
     let [answering, silent] = [0, 0];
     for (const { member, claim } of this.#claiming) {
-      if (claim.isDraining || this.#rank(key, member) <= rank) continue;
+      if (claim.state === 'draining' || this.#rank(key, member) <= rank) continue;
       if (member.list !== self.list && !hasKey(lists.get(member.list), key)) continue;
       if (claim.roster === roster) answering++;
       else silent = 1;

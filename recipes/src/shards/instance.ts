@@ -26,7 +26,7 @@ import { isCalledFrom, runCallback } from '../ownership/reentrancy.ts';
 import { WaitNotice } from '../ownership/wait-notice.ts';
 import { Waiters } from '../waiting/waiters.ts';
 import { Admission } from './admission.ts';
-import { type Assignment, assign, type Group } from './assignment.ts';
+import { type Assignment, assign, type Group, strandsKeys } from './assignment.ts';
 import { KeyOwner, type KeyScope } from './key-owner.ts';
 import { checkKey, type Keys, toKeys } from './keys.ts';
 import { warnIfTooMany } from './last-survivor.ts';
@@ -228,6 +228,8 @@ export class Instance extends Listenable<ShardsEvents> {
     };
     const assignment = assign(group, own, this.#present?.assignment);
     this.#present = { plan: group.plan, assignment };
+    // The plan gives it no key that it does not list.
+    if (own.isDraining && strandsKeys(group, own.uuid, assignment)) this.#planner.setKeys(assignment.claim.keys);
     const { heldUpBy } = assignment;
     if (heldUpBy === undefined) this.#notice.stop();
     else this.#notice.waitFor(() => `the instance ${JSON.stringify(heldUpBy.id)}, which has keys and does not answer`);

@@ -8,7 +8,7 @@
  *       keys/<key>            a container, with the znodes of a write lock; they store the instance's id
  *
  *     member   = uuid "_" session "_" list "_" id    ; the session in hex; id and key as in `znode-names.ts`
- *     claim    = uuid "_" session "_" list "_" roster [ "-draining" ]
+ *     claim    = uuid "_" session "_" list "_" roster "-" ( "idle" / "asking" / "draining" )
  *     list     = count "-" 12HEX                     ; equal for equal key lists, so each is read only once
  *     key-list = *fingerprint                        ; 6 bytes each, big-endian, ascending, none twice
  *
@@ -69,19 +69,19 @@ export interface Claim {
   readonly keys: KeyList;
   /** The {@link toRosterName} of its plan. It shows that the instance was alive after those members had joined. */
   readonly roster: string;
-  /** Whether it takes no more keys. */
-  readonly isDraining: boolean;
+  /** `idle`: it asks for no lock. The others may stand in more lines than `keys` says yet. `draining` takes no more keys. */
+  readonly state: 'idle' | 'asking' | 'draining';
 }
 
 export const toRosterName = (members: readonly Member[]): string =>
   fingerprintOf(members.map(({ uuid }) => uuid).join()).toString(16);
 
 /** A claim's name has this where a member's has its id. */
-export const toClaimLabel = ({ roster, isDraining }: Claim): string => (isDraining ? `${roster}-draining` : roster);
+export const toClaimLabel = ({ roster, state }: Claim): string => `${roster}-${state}`;
 
 export function fromClaimLabel(label: string): Omit<Claim, 'keys'> {
-  const [roster = '', ...flags] = label.split('-');
-  return { roster, isDraining: flags.includes('draining') };
+  const [roster = '', state] = label.split('-');
+  return { roster, state: state === 'idle' || state === 'draining' ? state : 'asking' };
 }
 
 /** The keys that an instance knows or claims. Keys with equal fingerprints count as one, and go to the same instance. */

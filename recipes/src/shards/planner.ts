@@ -72,6 +72,7 @@ export class Planner {
   }
 
   setKeys(keys: KeyList): void {
+    if (keys.name === this.#keys.name) return;
     this.#keys = keys;
     this.#loop.wake();
   }

@@ -10,6 +10,7 @@ import { keysOf, ShardOwners, untilSignal } from '../../support/recipes/shard-ow
 
 const PATH = '/tenants';
 const KEYS = keysOf(12);
+const EVEN = { even: true };
 const SETTLED_MS = 800;
 
 type Work = (key: string, ownership: Ownership) => unknown;
@@ -138,6 +139,12 @@ describe('the keys', () => {
     expect([owners.keysOf('a'), errors]).toEqual([keys.toSorted(), []]);
   });
 
+  it('move although they are long', async () => {
+    const { owners, join } = await stage();
+    for (const id of 'ab') await join(id, { keys: keysOf(4, 'x'.repeat(4000)), ...EVEN });
+    expect([owners.keysOf('a').length, owners.keysOf('b').length]).toEqual([2, 2]);
+  });
+
   it('start in slices, so that many of them all get owners', { tags: ['long'] }, async () => {
     const { run, owners, join } = await stage();
     const a = await join('a', { keys: keysOf(250) });
@@ -208,7 +215,7 @@ it('an instance whose locks are refused leaves its keys to the others', async ()
 it('the shares are even once all instances ask for that, and the log names one that does not', async () => {
   const { run, owners, warnings, join, settle } = await stage();
   const plain = await join('plain');
-  for (const id of 'abcdef') await join(id, { even: true });
+  for (const id of 'abcdef') await join(id, EVEN);
   expect([owners.running.size, warnings]).toEqual([12, [expect.stringContaining('even: true, and "plain" has not')]]);
   await run.performElsewhere(() => plain.close());
   await settle();
@@ -343,6 +350,21 @@ describe('a drain', () => {
     expect(owners.keysOf('c').length).toBe(12);
   });
 
+  it('leaves no key waiting for it beside instances that store no claims', async () => {
+    const { run, owners, join, settle } = await stage();
+    await run.perform(async () => {
+      await run.client.ensurePath(PATH);
+      await run.client.create(`${PATH}/claims`, { acl: READ_ACL });
+    });
+    const [, b, c] = [await join('a', EVEN), await join('b', EVEN), await join('c', EVEN)];
+    await run.perform(() => workloadOf(run.client)?.stopTaking(undefined));
+    await settle();
+    expect(owners.keysOf('a').length).toBe(4);
+    await run.performElsewhere(() => b.close());
+    await settle();
+    expect(KEYS.map((key) => owners.running.get(key))).toEqual(KEYS.map((key) => c.ownerOf(key)));
+  });
+
   it('lets no instance join afterwards', async () => {
     const { run, owners, join } = await stage();
     await run.perform(() => run.client.drain());
@@ -358,7 +380,7 @@ describe('the znodes', () => {
     const [lock] = run.childrenAt(`${PATH}/keys/b%2Fc`);
     expect([run.textAt(PATH), run.childrenAt(PATH)]).toEqual(['{"shards":1}', ['claims', 'keys', 'members']]);
     expect(run.childrenAt(`${PATH}/claims`)).toEqual([
-      expect.stringMatching(new RegExp(`^[0-9a-f-]{36}_${session}_2-[0-9a-f]{12}_[0-9a-f]{1,12}$`)),
+      expect.stringMatching(new RegExp(`^[0-9a-f-]{36}_${session}_2-[0-9a-f]{12}_[0-9a-f]{1,12}-asking$`)),
     ]);
     expect(run.childrenAt(`${PATH}/members`)).toEqual([
       expect.stringMatching(new RegExp(`^[0-9a-f-]{36}_${session}_2-[0-9a-f]{12}_host:1%2Fa$`)),
