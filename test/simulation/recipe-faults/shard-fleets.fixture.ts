@@ -26,7 +26,7 @@ class Fleet {
     this.runs = new Runs(this.run, this.settleMs);
   }
 
-  start(actor: Actor, options: ShardsOptions & { keys: readonly string[]; even?: boolean }): Instance {
+  start(actor: Actor, options: ShardsOptions & { keys: readonly string[] }): Instance {
     const { runs, settleMs } = this;
     const handle = shards(actor.client, PATH, { ...options, settleMs }, async (key, held) => {
       const run = { actor, key, held };
