@@ -12,7 +12,11 @@ describeSince('dd7f5f9', 'shards', () => {
       const instance = shards(client, '/r', options, (_, { signal }) => untilAborted(signal));
       await expect.poll(() => instance.ownedKeys.size).toBe(3);
     },
-    (line) => line.replace(/(?<=members\/<uuid>_)[\da-f]+/, '<session>'),
+    (line) =>
+      line
+        .replace(/(?<=members\/<uuid>_)[\da-f]+/, '<session>')
+        .replace(/(?<=claims\/<uuid>_)\S+: ephemeral .*/s, '<claim>: ephemeral <keys>'),
+    ['/r/claims: ', '/r/claims/<uuid>_<claim>: ephemeral <keys>'],
   );
 
   it.each(DEPLOYMENTS)(
