@@ -5,8 +5,9 @@
  * What must always hold:
  * - An instance gives a key up only to a better one that claims it.
  * - A key that nobody claims goes to the best instance that takes it. Each waits a while for those before it.
- * - Nobody asks for a claimed key until all who want keys have seen the present members. One that has not may be dead,
- *   and the newcomer its restart. So a crash loop takes one share with it, and not another at each start.
+ * - Nobody asks for a claimed key while other keys may be unserved: while some are free, or an instance that wants keys
+ *   has not seen the present members. That one may be dead, and the newcomer its restart. So a crash loop takes one
+ *   share with it, and not another at each start.
  */
 import { type Claim, hasKey, type KeyList, type Member, toKeyList } from './layout.ts';
 import { type Plan, scoreOf, seedOf } from './plan.ts';
@@ -64,31 +65,33 @@ export function assign(group: Group, own: Own, before: Assignment | undefined): 
   const keys = new Set<string>();
   const freeSince = new Map<string, number>();
   let nextTurnAt = Number.POSITIVE_INFINITY;
-  let heldUpBy: Member | undefined;
+  /** Those of its share that others claim. */
+  const due: string[] = [];
 
-  const keeps = (key: string, fingerprint: number, rival: Member | undefined): boolean => {
-    if (own.isDraining && own.standingOf(key) === undefined) return false;
-    return rival === undefined || (self !== undefined && others.isBetter(fingerprint, self, rival));
-  };
-  const takes = (key: string, fingerprint: number, rival: Member | undefined): boolean => {
-    if (own.isDraining || self === undefined || !plan.has(fingerprint)) return false;
-    if (rival !== undefined) {
-      // The requests that a draining instance still answers may need its keys.
-      if (plan.get(fingerprint) !== self || claims.get(rival.uuid)?.state === 'draining') return false;
-      heldUpBy = others.silentClaimant;
-      return heldUpBy === undefined;
-    }
+  const isItsTurn = (key: string, fingerprint: number, member: Member): boolean => {
     const since = before?.freeSince.get(key) ?? group.now;
     // At a start all keys are free, and counting every turn would cost as much as a plan.
-    const turns = others.turnsBefore(fingerprint, self, (group.now - since) / group.patienceMs);
+    const turns = others.turnsBefore(fingerprint, member, (group.now - since) / group.patienceMs);
     const turnAt = since + turns * group.patienceMs;
     if (turns === 0 || turnAt <= group.askedAt) return true;
     freeSince.set(key, since);
     nextTurnAt = Math.min(nextTurnAt, turnAt);
     return false;
   };
-  for (const [key, fingerprint] of own.keys)
-    if ((before?.keys.has(key) ? keeps : takes)(key, fingerprint, owners.get(fingerprint))) keys.add(key);
+  for (const [key, fingerprint] of own.keys) {
+    const rival = owners.get(fingerprint);
+    if (before?.keys.has(key)) {
+      const isOutranked = rival !== undefined && (self === undefined || !others.isBetter(fingerprint, self, rival));
+      const hasEnded = own.isDraining && own.standingOf(key) === undefined;
+      if (!isOutranked && !hasEnded) keys.add(key);
+    } else if (self !== undefined && !own.isDraining && plan.has(fingerprint)) {
+      if (rival === undefined && isItsTurn(key, fingerprint, self)) keys.add(key);
+      // The requests that a draining instance still answers may need its keys.
+      if (rival && plan.get(fingerprint) === self && claims.get(rival.uuid)?.state !== 'draining') due.push(key);
+    }
+  }
+  const heldUpBy = due.length > 0 ? others.silentClaimant : undefined;
+  if (heldUpBy === undefined && freeSince.size === 0) for (const key of due) keys.add(key);
 
   const claimed = toClaimed(own, keys, owners);
   if (self !== undefined) for (const fingerprint of claimed) owners.set(fingerprint, self);

@@ -50,11 +50,12 @@ class Fleet {
 }
 
 /** P-CRASH: one instance dies soon after each start, several times in a session timeout. That costs about its own share. */
-export async function runCrashLoop(life: Life, { hasId }: { hasId: boolean }): Promise<Marks> {
+export async function runCrashLoop(life: Life): Promise<Marks> {
   const draws = new Draws(life.seed, 'crash loop');
   const [actors, sessionTimeoutMs] = [draws.between([3, 4], 0), draws.between([4000, 10_000], 1)];
   /** In a seed, it dies with keys never, sometimes or always. */
   const lateChance = draws.between([0, 2], 2) / 2;
+  const hasId = draws.chance(0.5, 3);
   const fleet = new Fleet({ ...life, actors, sessionTimeoutMs, workMs: 12_000 });
   const { run, runs, settleMs } = fleet;
   const keys = keysOf(24);

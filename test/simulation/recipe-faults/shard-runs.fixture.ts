@@ -121,7 +121,8 @@ export class Runs {
     const locks = () => world.childrenOf(`${PATH}/keys`).flatMap((key) => world.childrenOf(`${PATH}/keys/${key}`));
     await world.until(
       'R-ORPHAN: nothing is left',
-      () => locks().length + world.childrenOf(`${PATH}/members`).length === 0,
+      () =>
+        locks().length + world.childrenOf(`${PATH}/members`).length + world.childrenOf(`${PATH}/claims`).length === 0,
     );
     await world.close();
     return world.marks;

@@ -115,14 +115,8 @@ describe('in every seed on a healthy network', seeded(), () => {
   const deaths = ['died with keys', 'died without keys'];
   const changes = ['served in time', 'passed on', 'closed'];
 
-  it('a crash loop with an id costs about one share of the keys', async () => {
-    const run = (life: Life) => runCrashLoop(life, { hasId: true });
-    await runLives({ name: 'a crash loop with an id', file, covers: deaths, run });
-  });
-
-  it('a crash loop without an id costs about one share of the keys', async () => {
-    const run = (life: Life) => runCrashLoop(life, { hasId: false });
-    await runLives({ name: 'a crash loop without an id', file, covers: deaths, run });
+  it('a crash loop costs about one share of the keys, with an id or without', async () => {
+    await runLives({ name: 'a crash loop costs', file, covers: deaths, run: runCrashLoop });
   });
 
   it('during slow shutdowns, each key is served where ownerOf points', async () => {
