@@ -87,6 +87,7 @@ export class ListFolder {
 
   /** Tries to make {@link shows} true. The next list says whether it has succeeded. */
   async publish(keys: KeyList, id: string): Promise<void> {
+    if (this.shows(keys, id)) return;
     const { op } = this.#client;
     const name = this.#nameOf(keys, id);
     const own = this.#ownListed;

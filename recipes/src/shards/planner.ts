@@ -104,7 +104,7 @@ export class Planner {
       : this.#publishedAt + PUBLISH_INTERVAL_MS;
     const isJoining = !view.members.some(({ uuid }) => uuid === this.uuid);
     const mayReview = isJoining || this.#nextReview.earliestAt <= clock.now();
-    if (mayReview && !(await this.#review())) return AGAIN;
+    if (mayReview && !(await this.#review(view.members))) return AGAIN;
     if (publishAt <= clock.now()) {
       this.#publishedAt = clock.now();
       await this.#roster.members.publish(this.#keys, this.#options.id);
@@ -115,20 +115,31 @@ export class Planner {
     return wakeAt === NEVER ? SLEEP : sleepFor(Math.max(Math.ceil(wakeAt - clock.now()), 0));
   }
 
-  /** Lets the instance choose its keys, and stores its claim. False if the members must be read again first. */
-  async #review(): Promise<boolean> {
+  /** Lets the instance choose its keys, and stores its claim. False if the members must be read or planned first. */
+  async #review(listed: readonly Listed[]): Promise<boolean> {
     const { clock } = this.#client;
     const askedAt = clock.now();
     // A timer may fire before the events that came while this process was held up.
     if (this.#nextReview.nextTurnAt <= askedAt) this.#claims.folder.doubt();
     const claims = await this.#claims.read();
     if (claims === undefined) return false;
+    if (this.#isBehind(listed, claims)) {
+      this.#due = { at: askedAt, tellsOthers: false };
+      return false;
+    }
     const intervalMs = reviewIntervalMsOf(this.#planned);
     const times = { askedAt, now: clock.now(), patienceMs: PATIENCE_MS + 2 * intervalMs };
     const { claim, nextTurnAt } = this.#options.assign({ ...this.#planned, claims, ...times });
     this.#nextReview = { earliestAt: clock.now() + intervalMs, nextTurnAt };
     await this.#claims.publish(claim);
     return true;
+  }
+
+  /** Whether another instance already acts on these members. It may have seen one leave and one join in the same list. */
+  #isBehind(listed: readonly Listed[], claims: Group['claims']): boolean {
+    const roster = toRosterName(listed);
+    if (roster === this.#planned.roster) return false;
+    return [...claims.values()].some((claim) => claim.roster === roster && claim.state !== 'idle');
   }
 
   /** Sets the time of the next plan. */

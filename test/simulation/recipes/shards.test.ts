@@ -75,6 +75,19 @@ describe('the keys', () => {
     expect([owners.running.size, b.ownedKeys.size > 0]).toEqual([12, true]);
   });
 
+  it('are served where ownerOf points, however close a join comes to a leave', async () => {
+    for (let ms = 0; ms < 24; ms++) {
+      const { run, owners, start, join } = await stage();
+      const [staying, leaving] = [await start('b', { settleMs: 60_000 }), await join('c')];
+      const joining = await start('a', { settleMs: 60_000 });
+      await run.runFor(ms);
+      await run.performElsewhere(() => leaving.close());
+      await run.runFor(200);
+      for (const key of KEYS)
+        expect([staying.ownerOf(key), joining.ownerOf(key)]).toEqual(Array(2).fill(owners.running.get(key) ?? 'one'));
+    }
+  });
+
   it('pass on one by one, each when its work has returned', async () => {
     const { run, owners, join, sleep } = await stage();
     const a = await join('a', {}, (key, held) => untilSignal(held).then(() => sleep(key === 'tenant-0' ? 5000 : 0)));
