@@ -28,14 +28,14 @@ it('where the counter stops, a contender whose reply came late does not wait for
   await run.perform(() => client.create('/old'));
   ageZnodes(run.server.database.tree, { versionEnd: COUNTER_MAX, stepsMax: 1, stops: true });
   const [older, younger] = ['lock--2147483648', 'lock-2147483647'] as const;
-  const blockers = await run.perform(async () => {
+  const predecessors = await run.perform(async () => {
     for (const name of [older, younger]) await client.create(`/old/${name}`);
     const naming = namingOf(client, '/old', { lineName: 'lock-', report: (error) => expect.unreachable(`${error}`) });
     const line = Line.enter(client, '/old', naming);
     const places = [younger, older].map((name) => line.join(name, naming));
-    return await Promise.all(places.map((place) => place.blockers(new AbortController().signal)));
+    return await Promise.all(places.map((place) => place.predecessors(new AbortController().signal)));
   });
-  expect(blockers).toEqual([[older], []]);
+  expect(predecessors).toEqual([[older], []]);
 });
 
 it('no other recipe makes sequential znodes, or sorts by their numbers', () => {
