@@ -18,7 +18,7 @@ export const VITEST = 'node_modules/vitest/vitest.mjs';
 const COPIED = [...PARTS, 'package', 'test', 'package.json', 'tsconfig.base.json', 'vitest.config.ts'];
 const LEFT_OUT = /(^|[\\/])(node_modules|dist)([\\/]|$)|\.tsbuildinfo$/;
 /** A checker's name at the beginning of its message: A8, LIVENESS, LOG-3. */
-const CHECKER = /\b([A-E]\d|LIVENESS|[A-Z]{3,}-\d|[HJR]-[A-Z]+)\b(?=:)/;
+const CHECKER = /\b([A-E]\d|LIVENESS|[A-Z]{3,}-\d|[HJPR]-[A-Z]+)\b(?=:)/;
 /** Enough for the slowest test on a busy machine. */
 const TIMEOUT_MS = 30 * 60_000;
 
