@@ -8,6 +8,7 @@
  */
 import { ZooKeeperError } from 'zookeeper-client-ts';
 import { compareCounters, shareClasses } from 'zookeeper-client-ts/internal';
+import { hasMarkedUuid } from '../children/marked-uuid.ts';
 
 /**
  * The prefix of a contender's name, after `_c_<uuid>-`. Mutexes and LeaderSelector use `lock-`, LeaderLatch `latch-`,
@@ -77,15 +78,8 @@ export function lineNameOf(name: string): LineName {
 /** Which side of a read-write lock a contender is on. */
 export const isWriter = (name: string): boolean => lineNameOf(name) === '__WRIT__';
 
-/** Where the version stands in a UUID, and in a protected name. */
-const VERSION_AT = 14;
-const VERSION_IN_NAME_AT = '_c_'.length + VERSION_AT;
-
-/** The id of a writer that promises never to downgrade: a UUID of version 8, which RFC 9562 leaves to applications. */
-export const toFinalWriterId = (uuid: string): string => `${uuid.slice(0, VERSION_AT)}8${uuid.slice(VERSION_AT + 1)}`;
-
-/** Whether a reader may appear with this contender's number. */
-export const mayDowngrade = (name: string): boolean => isWriter(name) && !name.startsWith('-8', VERSION_IN_NAME_AT - 1);
+/** Whether a reader may appear with this contender's number. A writer that promises never to downgrade marks its UUID. */
+export const mayDowngrade = (name: string): boolean => isWriter(name) && !hasMarkedUuid(name, '_c_'.length);
 
 /** The recipe behind each prefix, as warnings name it. */
 export const kindOf: Readonly<Record<LineName, string>> = {

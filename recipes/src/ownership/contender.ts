@@ -8,11 +8,9 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { type Next, RecipeLoop } from '../waiting/recipe-loop.ts';
-import { type Call, LockNodes, type LockNodesOptions } from './lock-nodes.ts';
+import { type Call, type ContenderOptions, LockNodes } from './lock-nodes.ts';
 import type { OwnedZnode } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
-
-export type ContenderOptions = LockNodesOptions;
 
 interface Request extends Call {
   readonly onRefusal?: ((error: unknown) => void) | undefined;

@@ -19,7 +19,7 @@ import type { OwnedZnode, OwnedZnodeOptions } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
 import { isTaken, noteFree, noteTaken, wasTaken } from './taken-locks.ts';
 
-export interface LockNodesOptions
+export interface ContenderOptions
   extends NamingOptions,
     Pick<OwnedZnodeOptions, 'id' | 'onData'>,
     Pick<NewChild, 'creator'> {
@@ -48,7 +48,7 @@ interface Predecessors {
 
 export class LockNodes {
   readonly #client: CuratorFramework;
-  readonly #options: LockNodesOptions;
+  readonly #options: ContenderOptions;
   readonly #lines: readonly { readonly path: string; readonly naming: Naming }[];
   readonly #wake: () => void;
   readonly #send: (signal: AbortSignal) => Promise<void> | undefined;
@@ -58,7 +58,7 @@ export class LockNodes {
   #hasLooked = false;
 
   /** @param wake called when the contender should look again */
-  constructor(client: CuratorFramework, paths: readonly string[], options: LockNodesOptions, wake: () => void) {
+  constructor(client: CuratorFramework, paths: readonly string[], options: ContenderOptions, wake: () => void) {
     const batcher = options.isBatched ? LockBatcher.of(client) : undefined;
     if (paths.length > 1 && batcher === undefined) {
       throw new InvalidArgumentError('client', 'it is of an earlier version, which locks no list of names: upgrade it');

@@ -1,7 +1,8 @@
 /** How a contender names its znode, and which children it counts: Curator's way, or that of an older program. */
 import { type CreatedZnode, CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import { BY_RECIPE, bookkeeping, PROTECTED_ID, randomUuid } from 'zookeeper-client-ts/internal';
-import { type LineName, type LineUp, lineUp, toFinalWriterId } from './contender-names.ts';
+import { toMarkedUuid } from '../children/marked-uuid.ts';
+import { type LineName, type LineUp, lineUp } from './contender-names.ts';
 import { ContenderWarnings } from './contender-warnings.ts';
 import { joinUnderPlainName, type PlainNameOption } from './plain-contender.ts';
 
@@ -30,8 +31,7 @@ export interface Naming {
 export function namingOf(client: CuratorFramework, path: string, options: NamingOptions): Naming {
   const { lineName, plainName, data, report } = options;
   const warnings = new ContenderWarnings(client, path, options);
-  const newId = () =>
-    options.neverDowngrades ? toFinalWriterId(randomUuid(client.random)) : randomUuid(client.random);
+  const newId = () => (options.neverDowngrades ? toMarkedUuid(randomUuid(client.random)) : randomUuid(client.random));
   if (plainName === undefined) {
     const mode = CreateMode.EPHEMERAL_SEQUENTIAL;
     const create = (signal: AbortSignal) =>

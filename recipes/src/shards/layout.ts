@@ -16,6 +16,7 @@
  * neither store nor read claims.
  */
 import { joinPath, type SessionId } from 'zookeeper-client-ts';
+import { hasMarkedUuid } from '../children/marked-uuid.ts';
 import { fromZnodeName, toZnodeName } from '../children/znode-names.ts';
 
 export const LAYOUT_VERSION = 1;
@@ -57,12 +58,8 @@ export function fromMemberName(name: string): Member | undefined {
   return uuid === undefined || list === undefined || id === undefined ? undefined : { uuid, list, id };
 }
 
-/** Where the version stands in a UUID. */
-const VERSION_AT = 14;
-
-/** A member asks for even shares with a UUID of version 8, which RFC 9562 leaves to applications. */
-export const toEvenUuid = (uuid: string): string => `${uuid.slice(0, VERSION_AT)}8${uuid.slice(VERSION_AT + 1)}`;
-export const wantsEven = ({ uuid }: Pick<Member, 'uuid'>): boolean => uuid[VERSION_AT] === '8';
+/** A member asks for even shares by marking its UUID. */
+export const wantsEven = ({ uuid }: Pick<Member, 'uuid'>): boolean => hasMarkedUuid(uuid);
 
 /** What an instance says of its locks. */
 export interface Claim {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { toMarkedUuid } from '../children/marked-uuid.ts';
 import { toKeys } from './keys.ts';
-import { fingerprintOf, fromMemberName, readKeyList, toEvenUuid, versionOf } from './layout.ts';
+import { fingerprintOf, fromMemberName, readKeyList, versionOf } from './layout.ts';
 import { planOf } from './plan.ts';
 
 const keysOf = (count: number, prefix = 'tenant') => Array.from({ length: count }, (_, index) => `${prefix}-${index}`);
@@ -50,7 +51,7 @@ describe('a plan', () => {
   });
 });
 
-const evenIds = (count: number) => keysOf(count, 'an instance with even').map(toEvenUuid);
+const evenIds = (count: number) => keysOf(count, '00000000-0000-4000-8000').map(toMarkedUuid);
 
 describe('an even plan', () => {
   it('has shares that differ by at most one key', () => {
@@ -106,9 +107,9 @@ describe('layout 1', () => {
     const [ids, keys] = [evenIds(10), keysOf(43)];
     const known = Object.fromEntries(ids.map((id) => [id, keys]));
     const toText = (owners: Map<string, string | undefined>) => [...owners.values()].map((id) => id?.at(-1)).join('');
-    expect(toText(plan(known))).toMatchInlineSnapshot(`"7879031612763053297944208421068856538419527"`);
+    expect(toText(plan(known))).toMatchInlineSnapshot(`"7465361775087809244780666592813392514025319"`);
     expect(toText(plan({ ...known, router: [] }))).toMatchInlineSnapshot(
-      `"7879031632562058367974204424068856538459027"`,
+      `"7465341675087759244788666292813392514025819"`,
     );
   });
 

@@ -9,10 +9,11 @@
  */
 import { type CuratorFramework, hasCode, type Zxid } from 'zookeeper-client-ts';
 import { randomUuid } from 'zookeeper-client-ts/internal';
+import { toMarkedUuid } from '../children/marked-uuid.ts';
 import { AGAIN, LONG_PAUSE, type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
 import type { Assignment, Group, Planned } from './assignment.ts';
 import { Claims } from './claims.ts';
-import { type KeyList, toEvenUuid, toRosterName } from './layout.ts';
+import { type KeyList, toRosterName } from './layout.ts';
 import type { Listed } from './list-folder.ts';
 import { planOf } from './plan.ts';
 import { Roster, type View } from './roster.ts';
@@ -56,7 +57,7 @@ export class Planner {
 
   constructor(client: CuratorFramework, path: string, options: PlannerOptions) {
     const { signal, report } = options;
-    this.uuid = options.even ? toEvenUuid(randomUuid(client.random)) : randomUuid(client.random);
+    this.uuid = options.even ? toMarkedUuid(randomUuid(client.random)) : randomUuid(client.random);
     this.#client = client;
     this.#options = options;
     this.#keys = options.keys;
