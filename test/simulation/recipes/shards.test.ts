@@ -363,6 +363,18 @@ describe('a drain', () => {
     expect(owners.keysOf('c').length).toBe(12);
   });
 
+  it("lets an instance without keys route until the client's turn, or until it is closed", async () => {
+    const { run, join, settle } = await stage();
+    await join('b');
+    const [router, closing] = [await join('a', { keys: [] }), await join('a', { keys: [] })];
+    await run.perform(() => workloadOf(run.client)?.stopTaking(undefined));
+    await run.perform(() => closing.close());
+    await settle();
+    expect([router.ownerOf('tenant-1'), router.state, closing.state]).toEqual(['b', 'STARTED', 'CLOSED']);
+    await run.perform(() => run.client.drain());
+    expect(router.state).toBe('CLOSED');
+  });
+
   it('leaves no key waiting for it beside instances that store no claims', async () => {
     const { run, owners, join, settle } = await stage();
     await run.perform(async () => {
