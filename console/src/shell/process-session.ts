@@ -29,6 +29,8 @@ export class ProcessSession {
   groups: readonly number[];
   /** The member that was last seen running. While it runs, no other process needs to be read. */
   #witness: number;
+  /** The signals that only the leader's group has got so far. */
+  readonly #heldBack = new Set<NodeJS.Signals>();
 
   constructor(system: System, id: number, groups: readonly number[] = [id]) {
     this.#system = system;
@@ -37,15 +39,25 @@ export class ProcessSession {
     this.#witness = id;
   }
 
-  /** A group that is made meanwhile may miss the signal, so callers repeat SIGKILL. */
+  /**
+   * The leader's group may forward a signal, and a second one would cut a clean-up short. So the other groups get it
+   * when {@link isRunning} finds that group gone. SIGKILL goes to all at once. A new group may miss it, so callers repeat it.
+   */
   signal(name: NodeJS.Signals): void {
     this.#look();
-    for (const group of this.groups) this.#send(group, name);
+    const holdsBack = name !== 'SIGKILL' && this.groups.includes(this.id);
+    if (holdsBack) this.#heldBack.add(name);
+    for (const group of holdsBack ? [this.id] : this.groups) this.#send(group, name);
   }
 
   isRunning(): boolean {
     const witness = this.#readStat(this.#witness);
-    if (witness?.session !== this.id || witness.isZombie) this.#look();
+    const mayBeDue = this.#heldBack.size > 0 && witness?.group !== this.id;
+    if (witness?.session !== this.id || witness.isZombie || mayBeDue) this.#look();
+    if (!this.groups.includes(this.id)) {
+      for (const name of this.#heldBack) this.signal(name);
+      this.#heldBack.clear();
+    }
     return this.groups.length > 0;
   }
 
@@ -69,7 +81,7 @@ export class ProcessSession {
       for (const row of unsure) if (row.parent === pid || row.group === group) members.add(row);
     // In a container whose first process reaps no orphans, zombies stay for ever.
     const running = [...members].filter(({ isZombie }) => !isZombie);
-    this.#witness = running[0]?.pid ?? this.id;
+    this.#witness = (running.find(({ group }) => group === this.id) ?? running[0])?.pid ?? this.id;
     const hidden = this.groups.filter((group) => !rows.some((row) => row.group === group) && this.#send(group, 0));
     return [...new Set([...running.map(({ group }) => group), ...hidden])];
   }

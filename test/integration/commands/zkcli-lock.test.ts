@@ -353,6 +353,28 @@ describe.each(['/proc', 'ps', 'a ps without session ids'])('other process groups
   });
 });
 
+describe.each([
+  ['SIGTERM', 'TERM'],
+  ['SIGHUP', 'HUP'],
+  ['SIGKILL', 'TERM'],
+] as const)('after %s to zkcli, a worker in a group of its own gets one %s', (sent, name) => {
+  const worker = `setpgrp; $| = 1; $SIG{${name}} = sub { print "signal\\n"; $left = 10 }; $left = 600; print "up\\n";
+    select undef, undef, undef, 0.1 while $left--; print "clean\\n"`;
+  const forwards = `trap 'sleep 0.3; kill -${name} $!' ${name}; "$1" & wait; wait`;
+
+  it.each([
+    ['forwards it', 'exec "$0" "$1"', forwards],
+    ['forwards it, and its wrapper dies', '"$0" "$1"; :', forwards],
+    ['dies', 'exec "$0" "$1"', '"$1"; :'],
+    ['ends a while after its wrapper', '"$0" "$1"; :', `trap 'sleep 0.3; exit' ${name}; "$1" & wait`],
+  ])('if the script %s', async (_, wrapper, script) => {
+    const folder = await withScripts({ script, worker: `exec perl -e '${worker}'` });
+    const run = await lock(path, ...sh(wrapper), join(folder, 'script'), join(folder, 'worker')).prints('up');
+    run.child.kill(sent);
+    expect((await run.prints('clean')).out).toBe('up\nsignal\nclean\n');
+  });
+});
+
 describe('before the lock passes on, the command is ended', () => {
   /** The command has a sixth of the session to die. */
   async function holdStubbornly(
