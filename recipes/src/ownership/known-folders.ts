@@ -48,6 +48,11 @@ export class KnownFolder {
     return true;
   }
 
+  /** Another client has a znode in it, so it can be neither made nor deleted. */
+  noteContended(): void {
+    this.#state = 'foreign';
+  }
+
   /** The server has said whether it exists. */
   note(exists: boolean): void {
     if (!exists) this.#state = 'missing';

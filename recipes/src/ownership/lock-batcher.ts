@@ -29,10 +29,15 @@ import type { Line } from './line.ts';
 import type { Naming } from './naming.ts';
 import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
 
+export interface JoinOptions extends OwnedZnodeOptions, Partial<Pick<NewChild, 'data' | 'creator'>> {
+  /** Whether another client probably stands in the line. It spares a batch the refusal of a wrong guess. */
+  readonly isContended?: (() => boolean) | undefined;
+}
+
 /** A contender that joins one line or several. */
 export interface Joiner {
   readonly lines: readonly { readonly path: string; readonly line: Line; readonly naming: Naming }[];
-  readonly options: OwnedZnodeOptions & Partial<Pick<NewChild, 'data' | 'creator'>>;
+  readonly options: JoinOptions;
   readonly signal: AbortSignal;
   /** Called when its znodes are no longer new. */
   readonly wake: () => void;
@@ -137,9 +142,10 @@ export class LockBatcher {
     for (const line of toList) void line.list();
   }
 
-  #toChildren({ lines, folders, options: { data, creator } }: Join): Child[] {
+  #toChildren({ lines, folders, options: { data, creator, isContended } }: Join): Child[] {
     return lines.map(({ path, line, naming }, index) => {
       const known = folders[index] ?? this.#folders.at(path);
+      if (folders[index] === undefined && isContended?.()) known.noteContended();
       folders[index] = known;
       return {
         folder: path,
@@ -177,7 +183,7 @@ export class LockBatcher {
       const { id, onData } = options;
       const toJoined = ({ known, makesFolder }: Child): Joined => {
         const created = { path: paths[index++] ?? '', stat };
-        const remove = (path: string) => this.#leave(path, known);
+        const remove = (path: string) => this.#leave(path, known, options);
         const deferred = new DeferredWatch(this.#newZnodes, stateChanges, wake);
         const znode = new OwnedZnode(this.#client, created, { id, onData, remove }, deferred);
         return { znode, isAlone: makesFolder || (onlyChildren?.has(znode.name) ?? false) };
@@ -215,7 +221,8 @@ export class LockBatcher {
   }
 
   /** Settles as `deleteNowOrLater` does. */
-  #leave(path: string, known: KnownFolder): Promise<void> {
+  #leave(path: string, known: KnownFolder, { isContended }: JoinOptions): Promise<void> {
+    if (isContended?.()) known.noteContended();
     return new Promise((resolve) => {
       this.#leaves.push({ path, known, resolve });
       this.#batches.sendInTime();

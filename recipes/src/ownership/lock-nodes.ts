@@ -8,21 +8,20 @@
  * - The last check and the grant share one tick.
  */
 import { type CuratorFramework, hasCode, InvalidArgumentError } from 'zookeeper-client-ts';
-import { CLEAN_UP, type NewChild } from 'zookeeper-client-ts/internal';
+import { CLEAN_UP } from 'zookeeper-client-ts/internal';
 import { unlessAborted } from '../waiting/pause.ts';
 import { AGAIN, done, type Next, PAUSE, SLEEP } from '../waiting/recipe-loop.ts';
 import { turnToStart } from '../waiting/starts.ts';
-import { LockBatcher } from './lock-batcher.ts';
+import { type JoinOptions, LockBatcher } from './lock-batcher.ts';
 import { LockNode } from './lock-node.ts';
 import { type Naming, type NamingOptions, namingOf } from './naming.ts';
-import type { OwnedZnode, OwnedZnodeOptions } from './owned-znode.ts';
+import type { OwnedZnode } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
 import { isTaken, noteFree, noteTaken, wasTaken } from './taken-locks.ts';
 
 export interface ContenderOptions
   extends NamingOptions,
-    Pick<OwnedZnodeOptions, 'id' | 'onData'>,
-    Pick<NewChild, 'creator'> {
+    Pick<JoinOptions, 'id' | 'onData' | 'creator' | 'isContended'> {
   /** For many paths that come and go: it joins and leaves through the {@link LockBatcher}. Not with `plainName`. */
   readonly isBatched?: boolean | undefined;
   /**

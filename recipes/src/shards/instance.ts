@@ -99,6 +99,10 @@ export class Instance extends Listenable<ShardsEvents> {
       log: this.#log,
       work: async (key, ownership) => await runCallback(this, () => work(key, ownership)),
       isWanted: (key) => this.#phase === 'taking' && this.#assigned.has(key) && client.lifecycle !== 'STOPPED',
+      isClaimedByAnother: (key) => {
+        const owner = this.#present?.assignment.owners.get(fingerprintOf(key));
+        return owner !== undefined && owner.uuid !== this.#planner.uuid;
+      },
       onStanding: () => this.#planner.wake(),
     };
     this.#planner = new Planner(client, path, {

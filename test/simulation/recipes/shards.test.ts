@@ -158,6 +158,15 @@ describe('the keys', () => {
     expect([owners.keysOf('a').length, owners.keysOf('b').length]).toEqual([2, 2]);
   });
 
+  it('share transactions when they move to an instance that joins', async () => {
+    const { run, owners, join } = await stage();
+    await join('a', { keys: keysOf(100), ...EVEN });
+    const { lastZxid } = run.server.database;
+    await join('b', { keys: keysOf(100), ...EVEN });
+    expect(owners.keysOf('b').length).toBe(50);
+    expect(run.server.database.lastZxid - lastZxid).toBeLessThan(25);
+  });
+
   it('start in slices, so that many of them all get owners', { tags: ['long'] }, async () => {
     const { run, owners, join } = await stage();
     const a = await join('a', { keys: keysOf(250) });
