@@ -17,13 +17,16 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-/** Follows the turns of the event loop. It counts CPU time, so that a busy machine changes little. */
+/**
+ * Follows the turns of the event loop. It counts CPU time, so that a busy machine changes little. That includes the
+ * garbage collector's threads, which block nothing, so no turn counts for more than it has lasted.
+ */
 function measureTurns(): () => number {
-  let [before, longestMs] = [process.cpuUsage(), 0];
+  let [before, beganAt, longestMs] = [process.cpuUsage(), performance.now(), 0];
   const timer = setInterval(() => {
     const { user, system } = process.cpuUsage(before);
-    longestMs = Math.max(longestMs, (user + system) / 1000);
-    before = process.cpuUsage();
+    longestMs = Math.max(longestMs, Math.min((user + system) / 1000, performance.now() - beganAt));
+    [before, beganAt] = [process.cpuUsage(), performance.now()];
   }, 1);
   onTestFinished(() => clearInterval(timer));
   return () => longestMs;
