@@ -21,12 +21,13 @@ function heapBytes(): number {
  * Follows the turns of the event loop. It counts CPU time, so that a busy machine changes little. That includes the
  * garbage collector's threads, which block nothing, so no turn counts for more than it has lasted.
  */
-function measureTurns(): () => number {
+function measureTurns(onTurn: () => void): () => number {
   let [before, beganAt, longestMs] = [process.cpuUsage(), performance.now(), 0];
   const timer = setInterval(() => {
     const { user, system } = process.cpuUsage(before);
     longestMs = Math.max(longestMs, Math.min((user + system) / 1000, performance.now() - beganAt));
     [before, beganAt] = [process.cpuUsage(), performance.now()];
+    onTurn();
   }, 1);
   onTestFinished(() => clearInterval(timer));
   return () => longestMs;
@@ -38,14 +39,18 @@ it('10,000 keys start, move and stop without blocking the event loop for long', 
   await using other = await connect(server.connectString, OPTIONS);
   const owners = new ShardOwners();
   const keys = keysOf(10_000);
-  const longestTurnMs = measureTurns();
+  let [running, mostStopped] = [0, 0];
+  const longestTurnMs = measureTurns(() => {
+    [running, mostStopped] = [owners.running.size, Math.max(mostStopped, running - owners.running.size)];
+  });
   const a = shards(client, '/tenants', { keys }, owners.workOf('a'));
   await expect.poll(() => owners.running.size, PATIENCE).toBe(10_000);
   const b = shards(other, '/tenants', { keys }, owners.workOf('b'));
   await expect.poll(() => owners.starts > 14_500 && owners.running.size, PATIENCE).toBe(10_000);
   await Promise.all([a.close(), b.close()]);
   expect(owners.violations).toEqual([]);
-  expect(longestTurnMs()).toBeLessThan(500);
+  expect(mostStopped).toBeLessThan(1000);
+  expect(longestTurnMs()).toBeLessThan(400);
 });
 
 it('ever-new keys leave the heap where it was', { timeout: 180_000 }, async () => {
