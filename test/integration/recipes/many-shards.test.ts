@@ -17,16 +17,13 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-/**
- * Follows the turns of the event loop. It counts CPU time, so that a busy machine changes little. That includes the
- * garbage collector's threads, which block nothing, so no turn counts for more than it has lasted.
- */
+/** Follows the turns of the event loop. It counts CPU time, so that a busy machine changes little. */
 function measureTurns(onTurn: () => void): () => number {
-  let [before, beganAt, longestMs] = [process.cpuUsage(), performance.now(), 0];
+  let [before, longestMs] = [process.cpuUsage(), 0];
   const timer = setInterval(() => {
     const { user, system } = process.cpuUsage(before);
-    longestMs = Math.max(longestMs, Math.min((user + system) / 1000, performance.now() - beganAt));
-    [before, beganAt] = [process.cpuUsage(), performance.now()];
+    longestMs = Math.max(longestMs, (user + system) / 1000);
+    before = process.cpuUsage();
     onTurn();
   }, 1);
   onTestFinished(() => clearInterval(timer));
@@ -50,7 +47,7 @@ it('10,000 keys start, move and stop without blocking the event loop for long', 
   await Promise.all([a.close(), b.close()]);
   expect(owners.violations).toEqual([]);
   expect(mostStopped).toBeLessThan(1000);
-  expect(longestTurnMs()).toBeLessThan(400);
+  expect(longestTurnMs()).toBeLessThan(500);
 });
 
 it('ever-new keys leave the heap where it was', { timeout: 180_000 }, async () => {
