@@ -246,3 +246,6 @@ export function postponed(deadline: Millis, delayMs: Millis): Millis {
   const at = deadline + delayMs;
   return at - delayMs < deadline ? at + 0.001 : at;
 }
+
+/** Formats `host:port`, with an IPv6 address in brackets. */
+export const textOf = ({ host, port }: Address): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;

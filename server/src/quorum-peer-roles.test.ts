@@ -5,7 +5,8 @@ import { makeZxid, type ServerId, toEpoch, toServerId, toZxid } from 'zookeeper-
 import { NOTIFICATION_VERSION, type Notification } from './election/notification.ts';
 import { Ensemble, type Member } from './ensemble.ts';
 import { Membership } from './membership.ts';
-import { type Output, QuorumPeer } from './quorum-peer.ts';
+import type { Output } from './peer/contract.ts';
+import { QuorumPeer } from './quorum-peer.ts';
 import type { LinkId } from './zab/contract.ts';
 import type { QuorumMessage } from './zab/messages.ts';
 import { batch, zxid } from './zab/zab.fixture.ts';

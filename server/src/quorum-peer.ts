@@ -1,46 +1,24 @@
 import { counterOf, FRAME_BYTES_MAX_DEFAULT, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
 import { type ElectionOutput, FastLeaderElection } from './election/fast-leader-election.ts';
 import { ARRIVAL_MS, Mandate } from './election/mandate.ts';
-import { NOTIFICATION_VERSION, type Notification } from './election/notification.ts';
+import type { Notification } from './election/notification.ts';
 import { NO_HISTORY, type Vote } from './election/vote.ts';
-import type { Ensemble } from './ensemble.ts';
 import { assert, assertNever } from './invariant.ts';
 import type { Membership } from './membership.ts';
+import type { Input, Output, Role } from './peer/contract.ts';
+import { DurableState } from './peer/durable-state.ts';
+import { ElectionPace } from './peer/election-pace.ts';
+import { type Leading, notificationOf, presentAt, roleOf, type WithLeader, whyLost } from './peer/with-leader.ts';
 import type { Millis } from './ports.ts';
 import { Batch } from './zab/batch.ts';
 import { Broadcast } from './zab/broadcast.ts';
-import type { EpochKind, LinkId, Input as ZabInput, Output as ZabOutput, ZabState } from './zab/contract.ts';
+import type { EpochKind, LinkId, Output as ZabOutput, ZabState } from './zab/contract.ts';
 import { EarlyLearners } from './zab/early-learners.ts';
 import { History } from './zab/history.ts';
 import { type Epochs, Leader, type ZabTiming } from './zab/leader.ts';
 import { Learner } from './zab/learner.ts';
 import type { AnnouncedVersion, QuorumMessage } from './zab/messages.ts';
 import { type Proposal, proposalBytesMax } from './zab/proposal.ts';
-
-/** A server's current role, as `srvr` prints it. A server without a role serves no clients. */
-export type Role = 'standalone' | 'leader' | 'follower' | 'observer';
-
-export type Input =
-  | ZabInput
-  /** This committed list is durable. */
-  | { readonly kind: 'membershipSaved'; readonly committed: Ensemble }
-  | { readonly kind: 'notification'; readonly from: ServerId; readonly notification: Notification }
-  /** The election connection to `server` was lost or can't be made. */
-  | { readonly kind: 'unreachable'; readonly server: ServerId }
-  /** Whether this server may take part in elections. A role that is established goes on. */
-  | { readonly kind: 'admission'; readonly isAdmitted: boolean }
-  /** A member of this ensemble has this committed list. */
-  | { readonly kind: 'listSeen'; readonly from: ServerId; readonly configuration: string }
-  /** This server's tree is not its leader's. It is no candidate until it has installed a snapshot. */
-  | { readonly kind: 'treeDiffers' };
-
-export type Output =
-  | Exclude<ZabOutput, { readonly kind: 'established' | 'abandoned' }>
-  | Extract<ElectionOutput, { readonly kind: 'notify' }>
-  /** Store the member lists, and listen where they say. Answered by `membershipSaved`. */
-  | { readonly kind: 'membershipChanged' }
-  /** Serve in this role. Undefined means: stop serving, because an election begins. */
-  | { readonly kind: 'roleChanged'; readonly role: Role | undefined; readonly reason: string };
 
 export interface QuorumPeerOptions {
   readonly self: ServerId;
@@ -70,11 +48,6 @@ export interface QuorumPeerOptions {
   readonly counterMax?: number | undefined;
 }
 
-/** This many failed attempts are retried immediately. After that, a server backs off to spare its peers. */
-const IMMEDIATE_RETRIES = 3;
-/** The first back-off. It doubles each time, up to one tick. */
-const BACKOFF_MS_MIN = 50;
-
 /** Outputs that `QuorumPeer` must see before they are passed on. */
 const INTERCEPTED: ReadonlySet<ZabOutput['kind']> = new Set([
   ...(['saveEpoch', 'truncate', 'receiveSnapshot', 'established', 'abandoned'] as const),
@@ -94,10 +67,7 @@ type Status =
   | { readonly kind: 'alone'; readonly broadcast: Broadcast }
   | { readonly kind: 'settling'; readonly until: Millis }
   | { readonly kind: 'looking' }
-  | { readonly kind: 'leading'; readonly leader: Leader; readonly vote: Vote; readonly mandate: Mandate }
-  | { readonly kind: 'learning'; readonly learner: Learner; readonly vote: Vote; readonly mandate: Mandate };
-
-type WithLeader = Extract<Status, { readonly vote: Vote }>;
+  | WithLeader;
 
 /** The last leader has named the next one. It lasts until that one has begun its epoch, or has failed to. */
 interface HandOver {
@@ -123,25 +93,15 @@ export class QuorumPeer {
   readonly #abstainsWhileEmpty: boolean;
   readonly #history: History;
   readonly #election: FastLeaderElection;
-  #epochs: Epochs;
+  readonly #durable: DurableState;
+  readonly #pace: ElectionPace;
   #status: Status = { kind: 'new' };
   readonly #earlyLearners = new EarlyLearners();
   /** The last notification that each member sent while this server was settling. The next election reads them. */
   readonly #unread = new Map<ServerId, Notification>();
-  /** Outstanding epoch writes and history changes. The next election waits for them. */
-  #writes = 0;
-  /** Consecutive attempts to lead or follow that were abandoned. Reset when a role is established. */
-  #failures = 0;
   #nextLink = 1;
   /** The last revision of the membership that was output. A dynamic one is output at the start too. */
   #revision: number | undefined;
-  /** The last committed list that is durable. */
-  #saved: Ensemble | undefined;
-  /**
-   * A log sync that waits until the committed list is durable. So a write after a change proves that a quorum has
-   * stored the new list, and will never need the old members again.
-   */
-  #heldSync: Zxid | undefined;
   #handOver: HandOver | undefined;
   /** When a leader next notifies its absent members. */
   #inviteAt: Millis = 0;
@@ -173,9 +133,8 @@ export class QuorumPeer {
     this.#counterMax = counterMax;
     this.membership = membership;
     this.#revision = membership.isDynamic ? undefined : membership.revision;
-    this.#saved = membership.isDynamic ? undefined : membership.committed;
     this.#timing = timing;
-    this.#epochs = epochs;
+    this.#pace = new ElectionPace(timing);
     const recentMax = membership.committed.isAlone ? 0 : commitLogCount;
     this.#history = new History(lastZxid, {
       recentMax,
@@ -183,6 +142,7 @@ export class QuorumPeer {
       recent: recentMax > 0 ? recent.map(Batch.of) : [],
       proposalBytesMax: proposalBytesMax(frameBytesMax),
     });
+    this.#durable = new DurableState(membership, this.#history, epochs);
     this.#election = new FastLeaderElection({ self, membership });
   }
 
@@ -202,7 +162,7 @@ export class QuorumPeer {
 
   /** Whether this server may have lost its data, and has not copied a leader's yet. */
   get abstains(): boolean {
-    return this.#abstainsWhileEmpty && this.#history.lastLogged === 0n && this.#epochs.current === 0;
+    return this.#abstainsWhileEmpty && this.#history.lastLogged === 0n && this.epochs.current === 0;
   }
 
   /** Whether this server is between two leaders, and expects to serve again in a moment. */
@@ -211,7 +171,7 @@ export class QuorumPeer {
   }
 
   get epochs(): Epochs {
-    return this.#epochs;
+    return this.#durable.epochs;
   }
 
   get zabState(): ZabState {
@@ -334,9 +294,10 @@ export class QuorumPeer {
         return this.#sync(input.id, clockMs);
       case 'synced':
         return this.#onSynced(input.zxid, now);
-      case 'membershipSaved':
-        this.#saved = input.committed;
-        return this.#heldSync === undefined ? this.#settle(now) : this.#onSynced(this.#heldSync, now);
+      case 'membershipSaved': {
+        const heldSync = this.#durable.onListSaved(input.committed);
+        return heldSync === undefined ? this.#settle(now) : this.#onSynced(heldSync, now);
+      }
       case 'notification':
         this.#election.onHeard(input.from);
         return this.#onNotification(input.from, input.notification, now);
@@ -356,8 +317,7 @@ export class QuorumPeer {
         this.#needsSnapshot = true;
         return this.#status.kind === 'learning' ? this.#giveUp(this.#status, "its tree is not the leader's", now) : [];
       case 'epochSaved':
-        this.#epochs = { ...this.#epochs, [input.which]: input.epoch };
-        this.#writes--;
+        this.#durable.onEpochSaved(input.which, input.epoch);
         return this.#onEpochSaved(input.which, now);
       case 'truncated':
         this.#history.truncate(input.zxid);
@@ -367,7 +327,7 @@ export class QuorumPeer {
         this.#needsSnapshot = false;
         return this.#onHistoryChanged(now);
       case 'snapshotLost':
-        this.#writes--;
+        this.#durable.onWriteEnded();
         return this.#settle(now);
       case 'tick':
         return [...this.#dismissEarly(now), ...this.#checkHandOver(now), ...this.#onTick(now, clockMs)];
@@ -412,10 +372,6 @@ export class QuorumPeer {
     return this.#status.kind === 'leading' ? (this.#status.leader.handOver() as Output[]) : []; // sends only
   }
 
-  get #isListSaved(): boolean {
-    return this.#saved === this.membership.committed;
-  }
-
   #propose(batch: Batch, now: Millis): Output[] {
     const status = this.#status;
     if (status.kind === 'alone') {
@@ -434,9 +390,7 @@ export class QuorumPeer {
   }
 
   #onSynced(zxid: Zxid, now: Millis): Output[] {
-    this.#heldSync = this.#isListSaved ? undefined : zxid;
-    if (this.#heldSync !== undefined) return [];
-    this.#history.onSynced(zxid);
+    if (!this.#durable.onSynced(zxid)) return [];
     const status = this.#status;
     switch (status.kind) {
       case 'alone':
@@ -458,7 +412,7 @@ export class QuorumPeer {
   }
 
   #onHistoryChanged(now: Millis): Output[] {
-    this.#writes--;
+    this.#durable.onWriteEnded();
     const status = this.#status;
     if (status.kind !== 'learning') return this.#settle(now);
     status.learner.onHistoryChanged(now);
@@ -473,7 +427,7 @@ export class QuorumPeer {
       case 'looking':
         return this.#elect(this.#election.onDeadline(now), now);
       case 'leading': {
-        const reason = this.#whyLost(status, now);
+        const reason = whyLost(status, this.membership, now);
         if (reason !== undefined) return this.#giveUp(status, reason, now);
         return [...this.#invite(status, now), ...this.#intercept(status.leader.onTick(now, clockMs), now)];
       }
@@ -540,7 +494,7 @@ export class QuorumPeer {
       status.mandate.onNotification(from, notification);
       // That voter has missed the hand-over, or has a longer history (ZOOKEEPER-2746).
       const isMissed = isLooking && status.kind === 'leading' && this.#handOver !== undefined;
-      const reason = isMissed ? `server ${from} asks for an election` : this.#whyLost(status, now);
+      const reason = isMissed ? `server ${from} asks for an election` : whyLost(status, this.membership, now);
       if (reason !== undefined) {
         // The next election must begin with it: a server that has decided doesn't repeat itself.
         this.#unread.set(from, notification);
@@ -548,17 +502,6 @@ export class QuorumPeer {
       }
     }
     return isLooking ? [{ kind: 'notify', to: from, notification: this.#currentVote(status) }] : [];
-  }
-
-  /** Why the voters won't follow a leader that has no epoch yet; undefined while they may. */
-  #whyLost(status: WithLeader, now: Millis): string | undefined {
-    const { membership } = this;
-    // A leader that has answered its learner has a quorum, and decides for itself.
-    if (status.kind === 'learning')
-      return status.learner.awaitsQuorum ? status.mandate.whyLost(membership, now) : undefined;
-    return status.leader.isEstablished
-      ? undefined
-      : status.mandate.whyLost(membership, now, this.#present(status.leader));
   }
 
   #giveUp(status: WithLeader, reason: string, now: Millis): Output[] {
@@ -572,10 +515,6 @@ export class QuorumPeer {
     if (status.kind !== 'looking') return [];
     this.#election.stop();
     return this.#look(now);
-  }
-
-  #present({ learners }: Leader): Set<ServerId> {
-    return new Set([this.#self, ...[...learners].map(({ id }) => id)]);
   }
 
   #onVote(from: ServerId, notification: Notification, now: Millis): Output[] {
@@ -594,41 +533,27 @@ export class QuorumPeer {
   }
 
   /** Sends the list to absent members. One that has missed several changes may know none of the present voters. */
-  #invite(status: Extract<Status, { readonly kind: 'leading' }>, now: Millis): Output[] {
+  #invite(status: Leading, now: Millis): Output[] {
     if (!this.membership.isDynamic || now < this.#inviteAt) return [];
     this.#inviteAt = now + this.#timing.syncLimit * this.#timing.tickTimeMs;
-    const present = this.#present(status.leader);
+    const present = presentAt(status);
     return [...this.membership.committed.members]
       .filter(({ id }) => !present.has(id))
       .map(({ id }) => ({ kind: 'notify', to: id, notification: this.#currentVote(status) }));
   }
 
-  /** Builds the reply to a server that is still looking: the current leader and epoch. */
   #currentVote(status: WithLeader): Notification {
-    const role = roleOf(status);
-    const state = status.kind === 'leading' ? 'LEADING' : status.learner.isFollower ? 'FOLLOWING' : 'OBSERVING';
-    return {
-      ...status.vote,
-      peerEpoch: role.isEstablished ? role.epoch : status.vote.peerEpoch,
-      state,
-      round: this.#election.round,
-      version: NOTIFICATION_VERSION,
-      configuration: this.membership.committed.text,
-      proposed: this.membership.proposed?.text,
-    };
+    return notificationOf(status, this.membership, this.#election.round);
   }
 
   /** Starts an election once disk writes have finished and the back-off has passed. */
   #look(now: Millis): Output[] {
-    const backoffMs =
-      this.#failures <= IMMEDIATE_RETRIES ? 0 : BACKOFF_MS_MIN * 2 ** (this.#failures - IMMEDIATE_RETRIES - 1);
-    this.#status = { kind: 'settling', until: now + Math.min(backoffMs, this.#timing.tickTimeMs) };
+    this.#status = { kind: 'settling', until: now + this.#pace.backoffMs };
     return this.#settle(now);
   }
 
   get #mustWait(): boolean {
-    if (!this.#isListSaved || !this.#isAdmitted) return true;
-    return this.#writes > 0 || this.#history.lastSynced < this.#history.lastLogged;
+    return !this.#isAdmitted || this.#durable.isBehind;
   }
 
   #settle(now: Millis): Output[] {
@@ -636,7 +561,7 @@ export class QuorumPeer {
     const successor = this.#handOver?.successor;
     this.#status = { kind: 'looking' };
     const zxid = this.abstains ? NO_HISTORY : this.#history.lastLogged;
-    const history = { zxid, peerEpoch: this.#epochs.current };
+    const history = { zxid, peerEpoch: this.epochs.current };
     const isCandidate = this.membership.isCandidate && !this.#needsSnapshot;
     const outputs =
       successor === undefined
@@ -656,7 +581,7 @@ export class QuorumPeer {
       self: this.#self,
       membership: this.membership,
       history: this.#history,
-      epochs: this.#epochs,
+      epochs: this.epochs,
       timing: this.#timing,
       version: this.#version,
       now,
@@ -693,14 +618,14 @@ export class QuorumPeer {
         case 'saveEpoch':
         case 'truncate':
         case 'receiveSnapshot':
-          this.#writes++;
+          this.#durable.onWriteBegun();
           return [output];
         case 'established':
-          this.#failures = 0;
+          this.#pace.onEstablished();
           this.#handOver = undefined;
           return [{ kind: 'roleChanged', role: this.role, reason: `epoch ${output.epoch} has begun` }];
         case 'abandoned':
-          this.#failures++;
+          this.#pace.onAbandoned();
           this.#handOver = this.#handOverTo(output.successor, now);
           return [{ kind: 'roleChanged', role: undefined, reason: output.reason }, ...this.#look(now)];
         default:
@@ -715,5 +640,3 @@ export class QuorumPeer {
     return { successor, isPrompt, dueAt: now + ARRIVAL_MS };
   }
 }
-
-const roleOf = (status: WithLeader): Leader | Learner => (status.kind === 'leading' ? status.leader : status.learner);

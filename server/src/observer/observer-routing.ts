@@ -1,5 +1,6 @@
+import type { Input, Output } from '../peer/contract.ts';
 import type { Millis } from '../ports.ts';
-import type { Input, Output, QuorumPeer } from '../quorum-peer.ts';
+import type { QuorumPeer } from '../quorum-peer.ts';
 import type { Batch } from '../zab/batch.ts';
 import type { LinkId, Output as ZabOutput } from '../zab/contract.ts';
 import type { SyncProgress } from '../zab/learner-sync.ts';

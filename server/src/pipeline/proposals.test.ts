@@ -18,7 +18,7 @@ import {
 import { completeConfig } from '../config/config.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import { InvariantError } from '../invariant.ts';
-import type { Input } from '../quorum-peer.ts';
+import type { Input } from '../peer/contract.ts';
 import type { Origin, Request } from '../request/request.ts';
 import { TxnRecord } from '../txn-record.ts';
 import type { LinkId } from '../zab/contract.ts';

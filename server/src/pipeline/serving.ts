@@ -7,6 +7,7 @@ import type { ConnectionMemory } from '../connection/connection-memory.ts';
 import type { Connections } from '../connection/connections.ts';
 import type { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Database } from '../database.ts';
+import type { Role } from '../peer/contract.ts';
 import {
   CLOCK_RATIO_MAX,
   type Clock,
@@ -18,7 +19,6 @@ import {
 } from '../ports.ts';
 import type { QuorumDriver } from '../quorum/quorum-driver.ts';
 import { SecretExchange } from '../quorum/secret-exchange.ts';
-import type { Role } from '../quorum-peer.ts';
 import type { SavedZnode } from '../request/prepare-tree.ts';
 import type { Ask } from '../request/request.ts';
 import type { LocalSessions } from '../session/local-sessions.ts';

@@ -1,6 +1,5 @@
-import type { Address, DialHandler, Network, Stream } from '../ports.ts';
+import { type Address, type DialHandler, type Network, type Stream, textOf } from '../ports.ts';
 import type { QuorumAuthentication } from './quorum-authentication.ts';
-import { textOf } from './reachability.ts';
 
 export interface ServerDialHandler extends DialHandler {
   /** Sends what precedes the authentication. */

@@ -1,7 +1,6 @@
 import { type FrameReader, JuteReader, JuteWriter, MarshallingError, type ServerId } from 'zookeeper-protocol-ts';
 import { startsTlsHandshake } from '../connection/tls-hello.ts';
-import type { Address } from '../ports.ts';
-import { textOf } from './reachability.ts';
+import { type Address, textOf } from '../ports.ts';
 
 /**
  * The first message on an election connection (`QuorumCnxManager.InitialMessage`):

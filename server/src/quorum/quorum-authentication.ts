@@ -11,12 +11,20 @@ import { type QuorumSaslConfig, saslEnvironment } from '../config/sasl-config.ts
 import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import { addressesOf, type Ensemble } from '../ensemble.ts';
-import type { DialHandler, Hash, Millis, Random, RunLog, Stream, StreamHandler } from '../ports.ts';
+import {
+  type DialHandler,
+  type Hash,
+  type Millis,
+  type Random,
+  type RunLog,
+  type Stream,
+  type StreamHandler,
+  textOf,
+} from '../ports.ts';
 import { parseKerberosName } from '../tree/kerberos-name.ts';
 import { AuthHandshake, type HandshakeSide } from './auth-handshake.ts';
 import { AuthStatus, readAuthPacket, startsWithAuthPacket, writeAuthPacket } from './auth-packet.ts';
 import { readGreeting } from './election-greeting.ts';
-import { textOf } from './reachability.ts';
 
 export interface QuorumAuthenticationOptions {
   readonly config: QuorumSaslConfig;

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { JuteReader, OpCode, QuorumPacketType, toEpoch, toSessionId, toXid, toZxid } from 'zookeeper-protocol-ts';
 import { Ensemble } from '../ensemble.ts';
 import { InvariantError } from '../invariant.ts';
-import type { Input } from '../quorum-peer.ts';
+import type { Input } from '../peer/contract.ts';
 import { Batch } from '../zab/batch.ts';
 import {
   accepted,

@@ -1,23 +1,13 @@
-import { type Epoch, type ServerId, type SessionId, toError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { type Epoch, type ServerId, type SessionId, toError, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import type { EnsembleView } from '../admin/server-view.ts';
-import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
 import { type Notification, readNotification, writeNotification } from '../election/notification.ts';
 import { assertNever } from '../invariant.ts';
 import { MasterChoice } from '../observer/master-choice.ts';
 import { ObserverRouting } from '../observer/observer-routing.ts';
-import {
-  type Address,
-  type Disk,
-  type ListenHandler,
-  log,
-  type Millis,
-  type Network,
-  type RunLog,
-  type Stream,
-} from '../ports.ts';
-import type { Input, Output, QuorumPeer, Role } from '../quorum-peer.ts';
+import type { Input, Output, Role } from '../peer/contract.ts';
+import type { Address, Disk, ListenHandler, Millis, Network, RunLog, Stream } from '../ports.ts';
+import type { QuorumPeer } from '../quorum-peer.ts';
 import { type EpochFile, saveEpoch } from '../storage/epoch-files.ts';
-import type { ReceivedSnapshot } from '../storage/history-change.ts';
 import type { TxnLog } from '../storage/txn-log.ts';
 import type { Batch } from '../zab/batch.ts';
 import type { EpochKind, LinkId } from '../zab/contract.ts';
@@ -27,10 +17,10 @@ import { type QuorumMessage, type SecretMessage, TOUCHED_SESSION_BYTES, type Tou
 import type { BatchConsumer } from './batch-consumer.ts';
 import { dialServer } from './dial-server.ts';
 import { ElectionConnections, type MultiAddressSettings } from './election-connections.ts';
-import type { HistoryFeed, Slices } from './history-feed.ts';
-import { HistoryGuard, type HistoryGuardOptions } from './history-guard.ts';
-import { listsIn } from './membership/ensemble-text.ts';
+import { HistoryGuard, type HistoryGuardOptions } from './guard/history-guard.ts';
+import { HistoryTransfer } from './history-transfer.ts';
 import type { StoredMembership } from './membership/stored-membership.ts';
+import { PeerLinks } from './peer-links.ts';
 import { type PeerPortSettings, PeerPorts } from './peer-ports.ts';
 import type { QuorumAuthentication } from './quorum-authentication.ts';
 import type { QuorumMetrics } from './quorum-metrics.ts';
@@ -38,6 +28,7 @@ import { QuorumStream, type QuorumStreamOwner } from './quorum-stream.ts';
 import { Reachability } from './reachability.ts';
 import { votersWarning, whyNotWith } from './reconfiguration.ts';
 import { RelayedLinks } from './relayed-links.ts';
+import { RollCall } from './roll-call.ts';
 import type { StoredHistory } from './stored-history.ts';
 
 /** The callbacks through which the server acts on the decisions of `QuorumPeer`. */
@@ -117,7 +108,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   readonly #runLog: RunLog;
   readonly #elections: ElectionConnections | undefined;
   readonly #guard: HistoryGuard | undefined;
-  readonly #links = new Map<LinkId, QuorumStream>();
+  readonly #links: PeerLinks;
   readonly #relayed = new RelayedLinks({
     nextLink: () => this.#peer.nextLink(),
     onMessage: (link, message) => this.step({ kind: 'message', link, message }),
@@ -126,19 +117,10 @@ export class QuorumDriver implements QuorumStreamOwner {
   /** Wraps the peer if `observerMasterPort` is set. */
   readonly #routing: ObserverRouting | undefined;
   readonly #masters: MasterChoice;
-  /** The server at the other end of each link, once it is known. */
-  readonly #servers = new Map<LinkId, ServerId>();
-  readonly #handshakes: HandshakeDeadlines<LinkId>;
-  /** The history feeds of learners that had to catch up. */
-  readonly #feeds = new Map<LinkId, HistoryFeed>();
-  /** The latest connection to a leader. */
-  #toLeader: QuorumStream | undefined;
-  /** Streams with something to flush at the end of the turn. */
-  #written = new Set<QuorumStream>();
+  readonly #transfer: HistoryTransfer;
   readonly #history: StoredHistory;
   #ports: PeerPorts | undefined;
   readonly #reachability: Reachability;
-  #receiving: { readonly link: LinkId; readonly snapshot: ReceivedSnapshot } | undefined;
   /** Inputs that arrived while outputs were being performed. They are processed afterwards. */
   readonly #inputs: Input[] = [];
   #isStepping = false;
@@ -157,21 +139,30 @@ export class QuorumDriver implements QuorumStreamOwner {
     const { self, network, runLog, now, ports } = options;
     const { membership } = options.peer;
     const { tickTimeMs, initLimit, syncLimit } = options.timing;
-    this.#handshakes = new HandshakeDeadlines(initLimit * tickTimeMs);
+    this.#links = new PeerLinks(runLog, initLimit * tickTimeMs);
     const port = ports?.observerMasterPort ?? 0;
     this.#masters = new MasterChoice({ self, port, patienceMs: syncLimit * tickTimeMs });
-    if (membership.committed.isAlone) return;
-    if (port > 0) this.#routing = new ObserverRouting({ ...options, configuration: () => membership.committed.text });
+    const step = (input: Input): void => this.step(input);
     this.#guard =
       options.guard &&
       new HistoryGuard({
         ...options,
         ...options.guard,
         listensOnAllAddresses: ports?.quorumListenOnAllIPs ?? false,
-        step: (input) => this.step(input),
+        newRollCall: (introduce) => new RollCall({ ...options, introduce }),
+        step,
         send: (link, message) => this.toLearner(link, message),
         onFailure: (error) => this.#user.onFailure(error),
       });
+    this.#transfer = new HistoryTransfer({
+      history: this.#history,
+      links: this.#links,
+      guard: this.#guard,
+      membership,
+      step,
+    });
+    if (membership.committed.isAlone) return;
+    if (port > 0) this.#routing = new ObserverRouting({ ...options, configuration: () => membership.committed.text });
     const onMessage = (from: ServerId, bytes: Uint8Array) => this.#onNotification(from, readNotification(bytes));
     const onUnreachable = (server: ServerId): void => this.step({ kind: 'unreachable', server });
     const onDeadline = (): void => this.#user.askForTurn();
@@ -302,7 +293,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     if (this.#elections === undefined) return this.#peer.nextDeadline();
     return Math.min(
       this.#peer.nextDeadline(),
-      this.#handshakes.nextDeadline(),
+      this.#links.nextDeadline(),
       this.#elections.nextDeadline(),
       this.#guard?.admission.nextDeadline() ?? Number.POSITIVE_INFINITY,
       this.#ports?.nextDeadline() ?? Number.POSITIVE_INFINITY,
@@ -312,7 +303,7 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   wake(now: Millis): void {
     if (now >= this.#peer.nextDeadline()) this.step({ kind: 'tick' });
-    for (const link of this.#handshakes.takeOverdue(now)) this.#links.get(link)?.close('it has not said who it is');
+    this.#links.wake(now);
     this.#elections?.wake(now);
     this.#guard?.admission.wake(now);
     this.#ports?.wake(now);
@@ -321,7 +312,7 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   /** Something for another server was written since the last {@link flush}. */
   get hasUnsent(): boolean {
-    return this.#written.size > 0;
+    return this.#links.hasUnsent;
   }
 
   /** Flushes this turn's output to the log and the peers. */
@@ -329,14 +320,12 @@ export class QuorumDriver implements QuorumStreamOwner {
     // The learners come first, because their way to the disk is longer.
     this.flushLinks();
     if (this.#history.isOpen) this.#history.log.flush();
-    this.#regulate();
+    this.#transfer.regulate();
   }
 
   /** Sends the buffered messages to the peers. */
   flushLinks(): void {
-    if (this.#written.size === 0) return;
-    for (const stream of this.#written) stream.flush();
-    this.#written = new Set();
+    this.#links.flush();
   }
 
   /** Lets a leader name its successor. {@link stop} must follow. */
@@ -350,7 +339,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     this.#options.authentication?.close();
     this.#elections?.close();
     this.#guard?.close();
-    for (const stream of [...this.#links.values()]) stream.close(reason);
+    this.#links.close(reason);
   }
 
   onMessage(link: LinkId, message: QuorumMessage): void {
@@ -358,9 +347,8 @@ export class QuorumDriver implements QuorumStreamOwner {
       const follower = this.#links.get(link);
       return follower && this.#relayed.onRelay(follower, message);
     }
-    this.#handshakes.delete(link);
-    if (message.kind === 'learnerInfo') this.#servers.set(link, message.learner);
-    this.#options.metrics?.onReceived(message, this.#servers.get(link));
+    const sender = this.#links.onMessage(link, message);
+    this.#options.metrics?.onReceived(message, sender);
     const { isDynamic, committed } = this.#peer.membership;
     const warning = votersWarning(message, committed);
     if (warning !== undefined) this.#runLog.warn(warning);
@@ -386,61 +374,34 @@ export class QuorumDriver implements QuorumStreamOwner {
   onLinkClosed(link: LinkId, reason: string): void {
     const stream = this.#links.get(link);
     if (stream === undefined) return;
-    this.#links.delete(link);
-    this.#handshakes.delete(link);
+    if (!this.#isStopped) this.#links.logEnd(stream, reason);
+    this.#links.remove(stream);
     this.#guard?.onLinkClosed(link);
-    this.#written.delete(stream);
-    if (this.#toLeader === stream) this.#toLeader = undefined;
-    this.#feeds.get(link)?.close();
-    this.#feeds.delete(link);
+    this.#transfer.stopSending(link);
     if (this.#isStopped) return;
-    const line = (name: string): string => `connection with ${name} on the quorum port ended: ${reason}`;
-    if (stream.isProbe) this.#runLog.debug?.(line(stream.remote));
-    else this.#logLink(stream, line);
-    this.#servers.delete(link);
     this.#relayed.onFollowerClosed(link);
-    if (this.#receiving?.link === link) {
-      this.#receiving.snapshot.abandon();
-      this.#receiving = undefined;
-      this.step({ kind: 'snapshotLost' });
-    }
+    this.#transfer.stopReceiving(link);
     this.step({ kind: 'linkClosed', link });
   }
 
-  /** Names the other end by its number: its port is an ephemeral one. */
-  #logLink({ link, remote }: QuorumStream, line: (name: string) => string): void {
-    const server = this.#servers.get(link);
-    log(this.#runLog, 'info', line(server === undefined ? remote : `server ${server} (${remote})`), { server });
-  }
-
   onLinkWritten(stream: QuorumStream): void {
-    this.#written.add(stream);
+    this.#links.onWritten(stream);
     this.#user.askForTurn();
   }
 
   onHistoryTaken(stream: QuorumStream): void {
-    const { link } = stream;
-    this.step({ kind: 'heard', link });
-    this.#feeds.get(link)?.later(() => stream.sendMore());
+    this.#transfer.onTaken(stream);
   }
 
   onHistorySent(link: LinkId): void {
     this.step({ kind: 'historySent', link });
   }
 
-  /** Pauses reading from the leader while too much data waits for the disk. */
-  #regulate(): void {
-    const received = this.#receiving?.snapshot.queuedBytes ?? 0;
-    if (this.#history.isBusy || received > RECEIVED_BYTES_MAX) this.#toLeader?.pause();
-    else this.#toLeader?.resume();
-  }
-
   #onStream(stream: Stream): QuorumStream | undefined {
     if (this.#isStopped) return undefined;
     const link = this.#peer.nextLink();
     const learner = new QuorumStream(link, this, stream, 'learner', this.#options.now());
-    this.#links.set(link, learner);
-    this.#handshakes.add(link, this.#options.now());
+    this.#links.onAccepted(learner, this.#options.now());
     this.#user.askForTurn();
     return learner;
   }
@@ -512,15 +473,15 @@ export class QuorumDriver implements QuorumStreamOwner {
       case 'saveEpoch':
         return this.#saveEpoch(output.which, output.epoch);
       case 'truncate':
-        return this.#truncate(output.after);
+        return this.#transfer.truncate(output.after);
       case 'receiveSnapshot':
-        return this.#receiveSnapshot(output.link, output.zxid);
+        return this.#transfer.receiveSnapshot(output.link, output.zxid);
       case 'sendSnapshot':
-        return this.#sendSnapshot(output.link);
+        return this.#transfer.sendSnapshot(output.link);
       case 'searchLog':
-        return this.#searchLog(output);
+        return this.#transfer.searchLog(output);
       case 'sendLog':
-        return this.#sendLog(output);
+        return this.#transfer.sendLog(output);
       case 'membershipChanged':
         return this.#onMembershipChanged();
       case 'roleChanged':
@@ -581,12 +542,11 @@ export class QuorumDriver implements QuorumStreamOwner {
         if (this.#isStopped) return undefined;
         this.#reachability.onReached(server);
         const toLeader = new QuorumStream(link, this, stream, 'leader');
-        this.#links.set(link, toLeader);
-        this.#servers.set(link, server);
+        this.#links.onDialled(toLeader, server);
         this.step({ kind: 'linkOpened', link });
         // An earlier attempt may come through when a later one is in use already.
         if (toLeader.isClosed) return undefined;
-        this.#toLeader = toLeader;
+        this.#links.toLeader = toLeader;
         return toLeader;
       },
       onFailure: (error) => {
@@ -602,95 +562,9 @@ export class QuorumDriver implements QuorumStreamOwner {
       this.step({ kind: 'epochSaved', which, epoch });
     });
   }
-
-  // --- a learner that is behind ---------------------------------------------------------------------------------------
-
-  #feed(link: LinkId): HistoryFeed {
-    let feed = this.#feeds.get(link);
-    if (feed === undefined) {
-      feed = this.#history.feed();
-      this.#feeds.set(link, feed);
-    }
-    return feed;
-  }
-
-  #searchLog({ link, zxid, upTo }: Extract<Output, { kind: 'searchLog' }>): void {
-    if (!this.#links.has(link)) return;
-    this.#feed(link).searchLog(zxid, upTo, (place) => this.step({ kind: 'logSearched', link, place }));
-  }
-
-  #sendLog({ link, after, upTo }: Extract<Output, { kind: 'sendLog' }>): void {
-    const stream = this.#links.get(link);
-    if (stream === undefined) return;
-    this.#logLink(stream, (name) => `${name} is sent the log after zxid ${toHex(after)} up to ${toHex(upTo)}`);
-    this.#feed(link).log(after, upTo, (slices) => this.#sendHistory(link, slices));
-  }
-
-  #sendSnapshot(link: LinkId): void {
-    const stream = this.#links.get(link);
-    if (stream === undefined) return;
-    this.#logLink(stream, (name) => `${name} is sent a snapshot`);
-    this.#sendHistory(link, this.#feed(link).snapshot());
-  }
-
-  #sendHistory(link: LinkId, slices: Slices): void {
-    const stream = this.#links.get(link);
-    if (stream === undefined) slices.return();
-    else stream.sendHistory(slices);
-  }
-
-  // --- this server's history becomes the leader's ---------------------------------------------------------------------
-
-  #onRecovered(input: Input): void {
-    this.#peer.membership.onRecovered(listsIn(this.#history.database));
-    this.step(input);
-  }
-
-  #truncate(after: Zxid): void {
-    if (!this.#history.goesBackTo(after)) {
-      // Reconnect rather than lose all data. Next time the leader may send a snapshot, or have a longer history.
-      this.step({ kind: 'snapshotLost' });
-      return this.#toLeader?.close(
-        `the history can't be truncated to ${toHex(after)}: the stored logs do not contain that zxid`,
-      );
-    }
-    this.#history.truncate(after, () => this.#onRecovered({ kind: 'truncated', zxid: after }));
-    this.#regulate();
-  }
-
-  #receiveSnapshot(link: LinkId, zxid: Zxid): void {
-    const snapshot = this.#history.receive(zxid, () => this.#regulate());
-    const stream = this.#links.get(link);
-    if (snapshot === undefined || stream === undefined) {
-      snapshot?.abandon();
-      this.step({ kind: 'snapshotLost' });
-      stream?.close('storing the snapshot from the leader failed');
-      return;
-    }
-    this.#receiving = { link, snapshot };
-    stream.receiveSnapshot({
-      write: (bytes) => {
-        this.step({ kind: 'heard', link });
-        snapshot.write(bytes);
-        this.#regulate();
-      },
-      end: () => {
-        this.#receiving = undefined;
-        this.step({ kind: 'snapshotReceived', link });
-        this.#history.install(snapshot, { zxid, keepsFiles: this.#guard?.keepsFiles ?? false }, () => {
-          this.#guard?.onSnapshotInstalled();
-          this.#onRecovered({ kind: 'snapshotInstalled', zxid });
-        });
-        this.#regulate();
-      },
-    });
-  }
 }
 
 const changesLearners = (input: Input): boolean =>
   input.kind === 'membershipSaved' ||
   input.kind === 'linkClosed' ||
   (input.kind === 'message' && input.message.kind === 'learnerInfo');
-
-/** Limit for received snapshot bytes that wait for the disk. */
-const RECEIVED_BYTES_MAX = 4 * 1024 * 1024;

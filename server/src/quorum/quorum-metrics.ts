@@ -1,7 +1,7 @@
 import { counterOf, type ServerId, type Zxid } from 'zookeeper-protocol-ts';
 import type { ServerMetrics } from '../admin/metrics.ts';
+import type { Output, Role } from '../peer/contract.ts';
 import type { Clock, Millis } from '../ports.ts';
-import type { Output, Role } from '../quorum-peer.ts';
 import { type Batch, PACKET_HEAD_BYTES } from '../zab/batch.ts';
 import type { ZabState } from '../zab/contract.ts';
 import type { QuorumMessage } from '../zab/messages.ts';

@@ -1,5 +1,5 @@
 import type { ServerId } from 'zookeeper-protocol-ts';
-import { type Address, log, type Millis, type RunLog } from '../ports.ts';
+import { type Address, log, type Millis, type RunLog, textOf } from '../ports.ts';
 
 /** Grace period for a lost connection. During an election, servers routinely replace each other's connections. */
 const RETURN_MS = 1000;
@@ -44,6 +44,3 @@ export class Reachability {
     if (this.#problems.delete(server)) log(this.#runLog, 'info', `server ${server} can be reached again`, { server });
   }
 }
-
-/** Formats `host:port`, with an IPv6 address in brackets. */
-export const textOf = ({ host, port }: Address): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;

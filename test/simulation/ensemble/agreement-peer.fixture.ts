@@ -8,7 +8,8 @@ import { type Epoch, type ServerId, toEpoch, toHex, toZxid, type Zxid } from 'zo
 import type { Notification } from '../../../server/src/election/notification.ts';
 import type { Ensemble } from '../../../server/src/ensemble.ts';
 import { Membership } from '../../../server/src/membership.ts';
-import { type Input, type Output, QuorumPeer, type Role } from '../../../server/src/quorum-peer.ts';
+import type { Input, Output, Role } from '../../../server/src/peer/contract.ts';
+import { QuorumPeer } from '../../../server/src/quorum-peer.ts';
 import { Batch } from '../../../server/src/zab/batch.ts';
 import type { EpochKind, LinkId } from '../../../server/src/zab/contract.ts';
 import type { QuorumMessage } from '../../../server/src/zab/messages.ts';

@@ -10,7 +10,8 @@ import type { Notification } from '../../../server/src/election/notification.ts'
 import type { Ensemble } from '../../../server/src/ensemble.ts';
 import { InvariantError } from '../../../server/src/invariant.ts';
 import { Membership } from '../../../server/src/membership.ts';
-import { type Input, type Output, QuorumPeer, type Role } from '../../../server/src/quorum-peer.ts';
+import type { Input, Output, Role } from '../../../server/src/peer/contract.ts';
+import { QuorumPeer } from '../../../server/src/quorum-peer.ts';
 import { Batch } from '../../../server/src/zab/batch.ts';
 import type { EpochKind, LinkId } from '../../../server/src/zab/contract.ts';
 import type { ForwardedRequest, QuorumMessage, TouchedSession } from '../../../server/src/zab/messages.ts';

@@ -3,7 +3,7 @@
  * fails if it never reaches one of {@link ENSEMBLE_MARKS}.
  */
 import { counterOf, epochOf, type Zxid } from 'zookeeper-protocol-ts';
-import type { Role } from '../../../server/src/quorum-peer.ts';
+import type { Role } from '../../../server/src/peer/contract.ts';
 import type { Observation } from '../../../simulator/src/machine/observation.ts';
 import { ELECTION_PORT, QUORUM_PORT, QuorumWire, type SeenNotification, type SeenPacket } from './quorum-wire.ts';
 

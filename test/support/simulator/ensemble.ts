@@ -5,8 +5,8 @@
 import { type SessionId, toSessionId } from 'zookeeper-protocol-ts';
 import { type Disk, Server, type ServerOptions } from 'zookeeper-server-ts';
 import type { Database } from '../../../server/src/database.ts';
+import type { Role } from '../../../server/src/peer/contract.ts';
 import type { BatchConsumer } from '../../../server/src/quorum/batch-consumer.ts';
-import type { Role } from '../../../server/src/quorum-peer.ts';
 import { readEpochs, type SavedEpochs } from '../../../server/src/storage/epoch-files.ts';
 import type { LinkId } from '../../../server/src/zab/contract.ts';
 import type { TouchedSession } from '../../../server/src/zab/messages.ts';

@@ -2,7 +2,7 @@
  * Faults that protocol events trigger: a server becomes leader, NEWLEADER is in transit, an fsync has begun. The seed
  * picks the active triggers of each run.
  */
-import type { Role } from '../../../server/src/quorum-peer.ts';
+import type { Role } from '../../../server/src/peer/contract.ts';
 import type { Observation } from '../../../simulator/src/machine/observation.ts';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import type { PacketName, SeenPacket } from './quorum-wire.ts';

@@ -150,8 +150,8 @@ const layers: Record<PackageName, readonly string[]> = {
   server: [
     'byte-range ensemble fifo invariant ports',
     'identity membership present-time',
-    'election session tree zab',
-    'txn-record',
+    'alarm election session tree zab',
+    'peer txn-record',
     'apply-report',
     'database quorum-peer watch',
     'observer request storage',
@@ -205,6 +205,7 @@ const pure = {
     'election',
     'zab',
     'observer',
+    'peer',
     'quorum-peer',
     'ensemble',
     'identity',

@@ -4,7 +4,7 @@
  * client or such an expiry closes a session.
  */
 import { OpCode, type SessionId, type Txn, toHex } from 'zookeeper-protocol-ts';
-import type { Role } from '../../../../server/src/quorum-peer.ts';
+import type { Role } from '../../../../server/src/peer/contract.ts';
 import type { ObservedServer, Onlooker } from '../ensemble.ts';
 
 /** One period of leadership, with times from the leader's clock. */

@@ -24,7 +24,7 @@ import {
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import type { Role } from '../../../../server/src/quorum-peer.ts';
+import type { Role } from '../../../../server/src/peer/contract.ts';
 import type { Proposal } from '../../../../server/src/zab/proposal.ts';
 import type { ObservedServer, Onlooker } from '../ensemble.ts';
 

@@ -7,8 +7,8 @@
  */
 import { counterOf, OpCode, type Txn, toHex, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 import type { Ensemble } from '../../../../server/src/ensemble.ts';
+import type { Role } from '../../../../server/src/peer/contract.ts';
 import { parseEnsemble } from '../../../../server/src/quorum/membership/ensemble-text.ts';
-import type { Role } from '../../../../server/src/quorum-peer.ts';
 import type { Proposal } from '../../../../server/src/zab/proposal.ts';
 import type { ObservedServer, Onlooker } from '../ensemble.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { JuteWriter, makeZxid, OpCode, toEpoch, toSessionId, toXid, txn, type Zxid } from 'zookeeper-protocol-ts';
-import type { Role } from '../../../../server/src/quorum-peer.ts';
+import type { Role } from '../../../../server/src/peer/contract.ts';
 import type { Proposal } from '../../../../server/src/zab/proposal.ts';
 import { HistoryChecker } from '../../../support/simulator/checkers/history.ts';
 import type { ObservedServer } from '../../../support/simulator/ensemble.ts';

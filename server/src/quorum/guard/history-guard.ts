@@ -1,6 +1,6 @@
 import { type ServerId, toHex } from 'zookeeper-protocol-ts';
-import type { Database } from '../database.ts';
-import { isRollCall, type Notification, toRollCallAnswer } from '../election/notification.ts';
+import type { Database } from '../../database.ts';
+import { isRollCall, type Notification, toRollCallAnswer } from '../../election/notification.ts';
 import {
   areStrangers,
   type EnsembleId,
@@ -10,12 +10,13 @@ import {
   outranks,
   replaces,
   type Standing,
-} from '../identity.ts';
-import { log, type Millis, type Random } from '../ports.ts';
-import type { QuorumPeer, Role } from '../quorum-peer.ts';
-import type { Identity, IdentityFile } from '../storage/identity/identity-file.ts';
-import type { LinkId } from '../zab/contract.ts';
-import type { CheckMessage, QuorumMessage } from '../zab/messages.ts';
+} from '../../identity.ts';
+import type { Role } from '../../peer/contract.ts';
+import { log, type Millis, type Random } from '../../ports.ts';
+import type { QuorumPeer } from '../../quorum-peer.ts';
+import type { Identity, IdentityFile } from '../../storage/identity/identity-file.ts';
+import type { LinkId } from '../../zab/contract.ts';
+import type { CheckMessage, QuorumMessage } from '../../zab/messages.ts';
 import { Admission, type AdmissionOptions } from './admission.ts';
 import { chooseId } from './id-choice.ts';
 

@@ -1,6 +1,6 @@
 import type { Epoch, ServerId } from 'zookeeper-protocol-ts';
-import { areStrangers, type EnsembleId, outranks } from '../identity.ts';
-import type { Membership } from '../membership.ts';
+import { areStrangers, type EnsembleId, outranks } from '../../identity.ts';
+import type { Membership } from '../../membership.ts';
 
 export interface IdChoice {
   /** The leader's id, which may not be durable yet. */

@@ -1,16 +1,24 @@
 import type { ServerId } from 'zookeeper-protocol-ts';
-import type { Notification } from '../election/notification.ts';
-import { addressesOf, type Ensemble, type Member } from '../ensemble.ts';
-import { areStrangers, type Introduction, isFirm, replaces } from '../identity.ts';
-import type { Address, Millis, RunLog } from '../ports.ts';
-import type { Input, QuorumPeer } from '../quorum-peer.ts';
-import type { Identity } from '../storage/identity/identity-file.ts';
-import type { ZabTiming } from '../zab/leader.ts';
-import { parseEnsemble } from './membership/ensemble-text.ts';
-import { textOf } from './reachability.ts';
-import { RollCall, type RollCallOptions } from './roll-call.ts';
+import type { Notification } from '../../election/notification.ts';
+import { addressesOf, type Ensemble, type Member } from '../../ensemble.ts';
+import { areStrangers, type Introduction, isFirm, replaces } from '../../identity.ts';
+import type { Input } from '../../peer/contract.ts';
+import { type Address, type Millis, type RunLog, textOf } from '../../ports.ts';
+import type { QuorumPeer } from '../../quorum-peer.ts';
+import type { Identity } from '../../storage/identity/identity-file.ts';
+import type { ZabTiming } from '../../zab/leader.ts';
+import { parseEnsemble } from '../membership/ensemble-text.ts';
 
-export interface AdmissionOptions extends RollCallOptions {
+/** See `roll-call.ts`. */
+interface RollCall {
+  ask(addresses: readonly Address[], answered: (answer?: Notification) => void): void;
+  hangUp(): void;
+  close(): void;
+}
+
+export interface AdmissionOptions {
+  readonly introduce: () => Introduction;
+  readonly newRollCall: (introduce: () => Introduction) => RollCall;
   readonly self: ServerId;
   readonly peer: Pick<QuorumPeer, 'membership' | 'epochs'>;
   /** The list in the settings. A stored one may have replaced it. */
@@ -66,7 +74,7 @@ export class Admission {
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
-    this.#rollCall = new RollCall(options);
+    this.#rollCall = options.newRollCall(options.introduce);
   }
 
   /** Why this server stays out, with the remedy. */

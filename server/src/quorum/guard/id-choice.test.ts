@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { toEpoch, toServerId } from 'zookeeper-protocol-ts';
-import { formatId, parseId } from '../identity.ts';
+import { formatId, parseId } from '../../identity.ts';
 import { chooseId } from './id-choice.ts';
 
 const [A, B, NEW] = ['a', 'b', 'c'].map((digit) => digit.repeat(16));
