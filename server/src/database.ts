@@ -35,7 +35,7 @@ export class Database {
   readonly sessions: Map<SessionId, number>;
   /** Closing sessions whose ephemerals are partly deleted. See `session/session-end.ts`. */
   readonly #endingSessions = new Set<SessionId>();
-  /** {@link lastZxid} without a BigInt. It changes in place. */
+  /** {@link lastZxid} without a BigInt. It changes in place. Its time is 0 if no log has that transaction. */
   readonly last: Stamp;
   /** A fuzzy snapshot may hold parts of transactions up to this zxid. Undefined if that zxid is unknown. */
   readonly #digestsCountFrom: Zxid | undefined;
@@ -127,6 +127,7 @@ export class Database {
 
   #advance({ stamp, digest }: TxnRecord): void {
     this.last.setZxid(stamp.epoch, stamp.counter);
+    this.last.time = stamp.time;
     if (digest !== undefined) this.#compare(digest);
     if (stamp.counter % DIGEST_LOG_INTERVAL !== 0) return;
     if (this.#digestLog.length === DIGEST_LOG_ENTRIES_MAX) this.#digestLog.shift();

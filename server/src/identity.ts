@@ -1,4 +1,4 @@
-import { type Epoch, type ServerId, toEpoch, toServerId } from 'zookeeper-protocol-ts';
+import { type Epoch, type ServerId, toEpoch, toServerId, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 import type { Random } from './ports.ts';
 
 /**
@@ -30,9 +30,31 @@ export interface Introduction {
   readonly run: string;
   readonly standing: Standing;
   readonly ensemble: EnsembleId | undefined;
-  /** Its tree differs from that of its last leader. */
+  /** It has given up its tree. */
   readonly needsSnapshot: boolean;
+  /** Only between leader and learner. Version 0.2.0 sends none, and knows no verdicts. */
+  readonly tree?: TreeClaim | undefined;
 }
+
+/** What a leader must know of a follower's tree before it changes anything there. */
+export interface TreeClaim {
+  /** New whenever the tree is read from files. */
+  readonly name: string;
+  /** The name of a leader's tree whose digest it did not have. */
+  readonly disputes: string | undefined;
+  /** Undefined if its history ends with a snapshot. */
+  readonly last: DatedTxn | undefined;
+}
+
+/** Histories that have parted use the same zxids, but not at the same times. The bytes of one transaction differ between versions. */
+export interface DatedTxn {
+  readonly zxid: Zxid;
+  readonly time: number;
+}
+
+/** The one advice that gives up a member's data. While the others serve without it, they have every acknowledged write. */
+export const HOW_TO_REJOIN =
+  'stop this server, and check that the other members serve. Then keep a copy of its data, empty its data folders except for myid, and start it';
 
 /** A random name for an ensemble or a run. */
 export const newName = (random: Pick<Random, 'bytes'>): string => Buffer.from(random.bytes(8)).toString('hex');
@@ -71,8 +93,15 @@ export function parseId(text = ''): EnsembleId | undefined {
   return { value, state, epoch: toEpoch(Number(epoch)), replaces: replaced };
 }
 
-export const formatIntroduction = ({ server, run, standing, ensemble, needsSnapshot }: Introduction): string =>
-  `server=${server} run=${run} standing=${standing} ensemble=${formatId(ensemble)} needsSnapshot=${needsSnapshot}`;
+export const formatIntroduction = ({ server, run, standing, ensemble, needsSnapshot, tree }: Introduction): string =>
+  `server=${server} run=${run} standing=${standing} ensemble=${formatId(ensemble)} needsSnapshot=${needsSnapshot}` +
+  (tree === undefined ? '' : ` tree=${[tree.name, tree.disputes, tree.last?.zxid, tree.last?.time]}`);
+
+function parseClaim(text = ''): TreeClaim | undefined {
+  const [, name, disputes, zxid, time] = /^([\w.]{1,40}),([\w.]{1,40})?,(?:(\d{1,19}),(-?\d{1,16}))?/.exec(text) ?? [];
+  if (name === undefined) return undefined;
+  return { name, disputes, last: zxid === undefined ? undefined : { zxid: toZxid(BigInt(zxid)), time: Number(time) } };
+}
 
 /** @returns undefined for the texts of Apache ZooKeeper and of our older servers */
 export function parseIntroduction(text: string): Introduction | undefined {
@@ -87,6 +116,7 @@ export function parseIntroduction(text: string): Introduction | undefined {
     standing,
     ensemble: parseId(fields.get('ensemble')),
     needsSnapshot,
+    tree: parseClaim(fields.get('tree')),
   };
 }
 

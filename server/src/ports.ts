@@ -149,6 +149,11 @@ export interface Disk {
    * @throws when the system refuses to tell
    */
   space?(): Space | undefined;
+  /**
+   * @internal The bytes that a file takes on the volume; undefined if that is its size. A padded log takes far fewer.
+   * @throws when the system refuses to tell
+   */
+  usedBy?(name: string): number | undefined;
 }
 
 /**

@@ -7,7 +7,7 @@ import { assert, assertNever } from './invariant.ts';
 import type { Membership } from './membership.ts';
 import type { Input, Output, Role } from './peer/contract.ts';
 import { DurableState } from './peer/durable-state.ts';
-import { ElectionPace } from './peer/election-pace.ts';
+import { type DiskPace, ElectionPace } from './peer/election-pace.ts';
 import { type Leading, notificationOf, presentAt, roleOf, type WithLeader, whyLost } from './peer/with-leader.ts';
 import type { Millis } from './ports.ts';
 import { Batch } from './zab/batch.ts';
@@ -17,7 +17,7 @@ import { EarlyLearners } from './zab/early-learners.ts';
 import { History } from './zab/history.ts';
 import { type Epochs, Leader, type ZabTiming } from './zab/leader.ts';
 import { Learner } from './zab/learner.ts';
-import type { AnnouncedVersion, QuorumMessage } from './zab/messages.ts';
+import type { AnnouncedVersion, LearnerInfo, QuorumMessage } from './zab/messages.ts';
 import { type Proposal, proposalBytesMax } from './zab/proposal.ts';
 
 export interface QuorumPeerOptions {
@@ -36,6 +36,8 @@ export interface QuorumPeerOptions {
   /** The stored epochs. A standalone server ignores them. */
   readonly epochs: Epochs;
   readonly timing: ZabTiming;
+  /** Default: its syncs take no time. */
+  readonly disk?: DiskPace;
   /** What this server announces to the others. Default: nothing. */
   readonly version?: AnnouncedVersion;
   /** The server doesn't vote until it has a history or has followed a leader. Default: false. */
@@ -118,6 +120,7 @@ export class QuorumPeer {
     sizes,
     epochs,
     timing,
+    disk,
     counterMax,
     version,
     abstainsWhileEmpty = false,
@@ -134,7 +137,7 @@ export class QuorumPeer {
     this.membership = membership;
     this.#revision = membership.isDynamic ? undefined : membership.revision;
     this.#timing = timing;
-    this.#pace = new ElectionPace(timing);
+    this.#pace = new ElectionPace(timing, disk);
     const recentMax = membership.committed.isAlone ? 0 : commitLogCount;
     this.#history = new History(lastZxid, {
       recentMax,
@@ -233,6 +236,11 @@ export class QuorumPeer {
     return { link, epoch, leaderVersion, isFollower, history: this.#history };
   }
 
+  /** The transactions in memory, which may be ahead of both the database and the log. */
+  get history(): Pick<History, 'lastLogged' | 'logged'> {
+    return this.#history;
+  }
+
   /** Allocates the id for a new incoming or outgoing stream. */
   nextLink(): LinkId {
     return this.#nextLink++ as LinkId;
@@ -277,6 +285,7 @@ export class QuorumPeer {
    * @param clockMs time for leases: the machine's monotonic clock, including freezes
    */
   step(input: Input, now: Millis, clockMs = now): Output[] {
+    this.#pace.onTime(now, clockMs);
     return this.#withMembership(this.#step(input, now, clockMs));
   }
 
@@ -314,8 +323,18 @@ export class QuorumPeer {
         return isNewer ? this.#withdraw('the members have changed', now) : [];
       }
       case 'treeDiffers':
-        this.#needsSnapshot = true;
-        return this.#status.kind === 'learning' ? this.#giveUp(this.#status, "its tree is not the leader's", now) : [];
+        this.#needsSnapshot ||= input.needsSnapshot;
+        if (!('vote' in this.#status)) return this.#withdraw('its tree differs', now);
+        return this.#giveUp(
+          this.#status,
+          `its tree is not ${input.needsSnapshot ? "the quorum's" : "the leader's"}`,
+          now,
+        );
+      case 'examined':
+        if (this.#status.kind !== 'leading') return [{ kind: 'close', link: input.link, reason: NOT_LEADING }];
+        return this.#intercept(this.#status.leader.onMessage(input.link, input.info, now, clockMs), now);
+      case 'diskProgress':
+        return 'vote' in this.#status ? this.#intercept(roleOf(this.#status).onDiskProgress(now), now) : [];
       case 'epochSaved':
         this.#durable.onEpochSaved(input.which, input.epoch);
         return this.#onEpochSaved(input.which, now);
@@ -445,6 +464,7 @@ export class QuorumPeer {
     const status = this.#status;
     if (status.kind === 'leading') {
       if (message.kind === 'learnerInfo') status.mandate.onArrived(message.learner);
+      if (needsExamination(message)) return [{ kind: 'examine', link, info: message }];
       return this.#intercept(status.leader.onMessage(link, message, now, clockMs), now);
     }
     if (status.kind === 'learning' && link === status.learner.link) {
@@ -592,8 +612,8 @@ export class QuorumPeer {
     if (vote.leader === this.#self) {
       const leader = new Leader({ ...options, counterMax: this.#counterMax });
       this.#status = { kind: 'leading', leader, vote, mandate };
-      const outputs = [...leader.start(), ...early.flatMap(([from, message]) => leader.onMessage(from, message, now))];
-      return this.#intercept(outputs, now);
+      const outputs = this.#intercept(leader.start(), now);
+      return [...outputs, ...early.flatMap(([from, message]) => this.#onMessage(from, message, now, now))];
     }
     const link = this.nextLink();
     const learner = new Learner({
@@ -602,6 +622,7 @@ export class QuorumPeer {
       link,
       backlogBytesMax: this.#backlogBytesMax,
       needsSnapshot: this.#needsSnapshot,
+      pace: this.#pace,
     });
     this.#status = { kind: 'learning', learner, vote, mandate };
     const closes = early.map(([from]): Output => ({ kind: 'close', link: from, reason: NOT_LEADING }));
@@ -637,6 +658,10 @@ export class QuorumPeer {
   #handOverTo(successor: ServerId | undefined, now: Millis): HandOver | undefined {
     if (successor === undefined) return undefined;
     const isPrompt = this.#status.kind === 'leading' || this.leaderVersion !== undefined;
-    return { successor, isPrompt, dueAt: now + ARRIVAL_MS };
+    return { successor, isPrompt, dueAt: now + Math.max(ARRIVAL_MS, this.#pace.electionMs) };
   }
 }
+
+/** An observer's tree is never one of a quorum's copies. */
+const needsExamination = (message: QuorumMessage): message is LearnerInfo =>
+  message.kind === 'learnerInfo' && message.isVoter && message.introduction?.tree !== undefined;

@@ -33,7 +33,7 @@ priorityClassName: {{ quote . }}
 
 {{/* The volumes beside `data`. */}}
 {{- define "zk.volumes" -}}
-# A server whose volume is full puts a snapshot here, until it has removed the logs.
+# The image of 0.2.0 puts a snapshot here if its volume is full. It goes with the pod, so it is no ZOO_SPARE_DIR.
 - { name: spare, emptyDir: {} }
 {{- with .Values.tls.secret }}
 - name: tls

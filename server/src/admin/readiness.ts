@@ -8,7 +8,9 @@ export function whyNotReady({
   clientPort,
   secureClientPort,
   config,
+  whyDiskHangs,
 }: ServerView): string | undefined {
+  if (whyDiskHangs !== undefined) return `the disk hangs: ${whyDiskHangs}`;
   if (onlyLeads({ mode, config })) return 'this server leads, and leaderServes is no';
   if (mode !== undefined && mode !== 'read-only')
     return clientPort === NO_CLIENT_PORT && secureClientPort === undefined ? 'clientPort is not set' : undefined;

@@ -124,7 +124,7 @@ export function installBackup({ tree }: Backup, options: RestoreOptions, done: D
     [
       ...save('acceptedEpoch', epoch),
       write,
-      ...ofMember((next) => identity.change({ id, rivals: new Map(), differs: false }, next)),
+      ...ofMember((next) => identity.change({ id, rivals: new Map(), differs: false, isShared: false }, next)),
       ...save('currentEpoch', epoch),
       (next) => (note === undefined ? next(null) : note.drop(next)),
       ...removeHistory(options, former === 'replace' ? remove : setAside(zxid)),

@@ -14,6 +14,8 @@ import { FULL_VERSION } from './version.ts';
  * their data from it.
  */
 export interface ServerView {
+  /** @internal The disk operation that has lasted for `syncLimit` ticks, if there is one. */
+  readonly whyDiskHangs?: string | undefined;
   readonly config: ServerConfig;
   readonly machine: Machine;
   /** `standalone`, `read-only`, or the role in an ensemble; undefined while the server doesn't serve. */

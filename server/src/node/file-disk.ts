@@ -77,6 +77,10 @@ export class FileDisk implements Disk {
     return spaceOf(this.name);
   }
 
+  usedBy(name: string): number {
+    return fs.lstatSync(join(this.name, name)).blocks * 512;
+  }
+
   /** Another disk for the same folder, which stays open when this one is closed. */
   reopened(): FileDisk {
     return new FileDisk(this.name, this.#fileMode);

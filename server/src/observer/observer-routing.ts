@@ -49,7 +49,7 @@ export class ObserverRouting {
 
   /** @returns undefined if the input is for the peer */
   #stepMaster(input: Input, now: Millis): AnyOutput[] | undefined {
-    if (!('link' in input)) return undefined;
+    if (!('link' in input) || input.kind === 'examined') return undefined;
     const master = this.#master;
     if (input.kind === 'message' && input.link === master?.leaderLink) return master.uplink.fromLeader(input.message);
     if (!this.#links.has(input.link)) return undefined;

@@ -3,7 +3,7 @@ import type { Membership } from '../membership.ts';
 import type { Input, Output } from '../peer/contract.ts';
 import type { ReceivedSnapshot } from '../storage/history-change.ts';
 import type { LinkId } from '../zab/contract.ts';
-import type { HistoryGuard } from './guard/history-guard.ts';
+import type { OwnTree } from './guard/own-tree.ts';
 import type { HistoryFeed, Slices } from './history-feed.ts';
 import { listsIn } from './membership/ensemble-text.ts';
 import type { PeerLinks } from './peer-links.ts';
@@ -14,7 +14,7 @@ export interface HistoryTransferOptions {
   readonly history: StoredHistory;
   readonly links: PeerLinks;
   readonly membership: Membership;
-  readonly guard: Pick<HistoryGuard, 'keepsFiles' | 'onSnapshotInstalled'> | undefined;
+  readonly tree: Pick<OwnTree, 'keepsFiles' | 'onLoaded' | 'onSnapshotInstalled'> | undefined;
   readonly step: (input: Input) => void;
 }
 
@@ -63,7 +63,7 @@ export class HistoryTransfer {
 
   // --- a learner that is behind ---------------------------------------------------------------------------------------
 
-  #feed(link: LinkId): HistoryFeed {
+  feed(link: LinkId): HistoryFeed {
     let feed = this.#feeds.get(link);
     if (feed === undefined) {
       feed = this.#history.feed();
@@ -74,21 +74,21 @@ export class HistoryTransfer {
 
   searchLog({ link, zxid, upTo }: Extract<Output, { kind: 'searchLog' }>): void {
     if (this.#links.get(link) === undefined) return;
-    this.#feed(link).searchLog(zxid, upTo, (place) => this.#options.step({ kind: 'logSearched', link, place }));
+    this.feed(link).searchLog(zxid, upTo, (place) => this.#options.step({ kind: 'logSearched', link, place }));
   }
 
   sendLog({ link, after, upTo }: Extract<Output, { kind: 'sendLog' }>): void {
     const stream = this.#links.get(link);
     if (stream === undefined) return;
     this.#links.log(stream, (name) => `${name} is sent the log after zxid ${toHex(after)} up to ${toHex(upTo)}`);
-    this.#feed(link).log(after, upTo, (slices) => this.#sendHistory(link, slices));
+    this.feed(link).log(after, upTo, (slices) => this.#sendHistory(link, slices));
   }
 
   sendSnapshot(link: LinkId): void {
     const stream = this.#links.get(link);
     if (stream === undefined) return;
     this.#links.log(stream, (name) => `${name} is sent a snapshot`);
-    this.#sendHistory(link, this.#feed(link).snapshot());
+    this.#sendHistory(link, this.feed(link).snapshot());
   }
 
   #sendHistory(link: LinkId, slices: Slices): void {
@@ -100,6 +100,7 @@ export class HistoryTransfer {
   // --- this server's history becomes the leader's ---------------------------------------------------------------------
 
   #onRecovered(input: Input): void {
+    this.#options.tree?.onLoaded();
     this.#options.membership.onRecovered(listsIn(this.#history.database));
     this.#options.step(input);
   }
@@ -135,8 +136,8 @@ export class HistoryTransfer {
       end: () => {
         this.#receiving = undefined;
         this.#options.step({ kind: 'snapshotReceived', link });
-        this.#history.install(snapshot, { zxid, keepsFiles: this.#options.guard?.keepsFiles ?? false }, () => {
-          this.#options.guard?.onSnapshotInstalled();
+        this.#history.install(snapshot, { zxid, keepsFiles: this.#options.tree?.keepsFiles ?? false }, () => {
+          this.#options.tree?.onSnapshotInstalled();
           this.#onRecovered({ kind: 'snapshotInstalled', zxid });
         });
         this.regulate();

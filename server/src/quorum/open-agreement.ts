@@ -4,6 +4,7 @@ import type { ServerMetrics } from '../admin/metrics.ts';
 import { bufferSizesFor } from '../config/buffer-sizes.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Membership } from '../membership.ts';
+import type { DiskPace } from '../peer/election-pace.ts';
 import type { Clock, Disk, Hash, Network, Random } from '../ports.ts';
 import { QuorumPeer } from '../quorum-peer.ts';
 import { epochsOf, hasCurrentEpoch, readEpochs } from '../storage/epoch-files.ts';
@@ -21,6 +22,7 @@ export interface AgreementOptions
   readonly random: Random;
   readonly hash: Hash;
   readonly metrics: ServerMetrics;
+  readonly disk: DiskPace;
   readonly snapshotDisk: Disk;
   readonly configDisk?: Disk | undefined;
   /** Undefined on a standalone server. */
@@ -52,6 +54,7 @@ export function openAgreement(options: AgreementOptions): QuorumDriver {
   const peer = new QuorumPeer({
     ...{ self, membership, lastZxid, recent, timing, frameBytesMax, sizes, commitLogCount, counterMax },
     epochs: isAlone ? epochsOf(lastZxid) : readEpochs(snapshotDisk, lastZxid),
+    disk: options.disk,
     version: OWN_VERSION,
     abstainsWhileEmpty: !config.createsDatabase && !hasCurrentEpoch(snapshotDisk),
     awaitsAdmission: !isAlone,

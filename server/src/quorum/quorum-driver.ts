@@ -152,12 +152,15 @@ export class QuorumDriver implements QuorumStreamOwner {
         newRollCall: (introduce) => new RollCall({ ...options, introduce }),
         step,
         send: (link, message) => this.toLearner(link, message),
+        close: (link, reason) => this.#link(link)?.close(reason),
+        lookUp: (link, zxid, found) => this.#transfer.feed(link).lookUp(zxid, found),
+        onDeadline: () => this.#user.askForTurn(),
         onFailure: (error) => this.#user.onFailure(error),
       });
     this.#transfer = new HistoryTransfer({
       history: this.#history,
       links: this.#links,
-      guard: this.#guard,
+      tree: this.#guard?.tree,
       membership,
       step,
     });
@@ -228,7 +231,7 @@ export class QuorumDriver implements QuorumStreamOwner {
       leader,
       zabState,
       whyOut: this.whyOut,
-      differingTrees: this.#guard?.differingTrees,
+      differingTrees: this.#guard?.tree.differences,
       master: this.#masters.last,
       observers: observers && [...observers].map(viewOf),
       reign: reign && { learners, epoch: reign.epoch, pendingSyncs: reign.pendingSyncs },
@@ -295,7 +298,7 @@ export class QuorumDriver implements QuorumStreamOwner {
       this.#peer.nextDeadline(),
       this.#links.nextDeadline(),
       this.#elections.nextDeadline(),
-      this.#guard?.admission.nextDeadline() ?? Number.POSITIVE_INFINITY,
+      this.#guard?.nextDeadline() ?? Number.POSITIVE_INFINITY,
       this.#ports?.nextDeadline() ?? Number.POSITIVE_INFINITY,
       this.#options.authentication?.nextDeadline() ?? Number.POSITIVE_INFINITY,
     );
@@ -305,7 +308,7 @@ export class QuorumDriver implements QuorumStreamOwner {
     if (now >= this.#peer.nextDeadline()) this.step({ kind: 'tick' });
     this.#links.wake(now);
     this.#elections?.wake(now);
-    this.#guard?.admission.wake(now);
+    this.#guard?.wake(now);
     this.#ports?.wake(now);
     this.#options.authentication?.wake(now);
   }
@@ -438,7 +441,7 @@ export class QuorumDriver implements QuorumStreamOwner {
         return this.#append(output.batch);
       case 'deliver':
         this.consumer.onDeliver(output.batch);
-        return this.#guard?.onDelivered();
+        return this.#guard?.tree.onDelivered();
       case 'syncCompleted':
         return this.consumer.onSyncCompleted(output.id);
       case 'send':
@@ -451,6 +454,9 @@ export class QuorumDriver implements QuorumStreamOwner {
         return this.#user.onSecret(output.link, output.message);
       case 'check':
         return this.#guard?.onCheck(output.link, output.message);
+      case 'examine':
+        if (this.#guard === undefined) return this.step({ ...output, kind: 'examined' });
+        return this.#guard.examine(output.link, output.info);
       case 'pong':
         return this.#answerPing(output.link, output.zxid);
       case 'revalidate': {
@@ -493,7 +499,7 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   #onRoleChanged(role: Role | undefined, reason: string): void {
     // The last transactions before this role have shown that the tree differs. The next step ends the role.
-    if (role !== undefined && this.#guard?.needsSnapshot) return;
+    if (role !== undefined && this.#guard?.tree.mustLeave) return;
     this.#ports?.acceptObservers(role === 'follower');
     if (role !== undefined) this.#masters.onEstablished();
     this.#user.onRoleChanged(role, reason);

@@ -3,6 +3,7 @@ import type { ServerMetrics } from '../admin/metrics.ts';
 import { bufferSizesFor } from '../config/buffer-sizes.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { Database } from '../database.ts';
+import { HOW_TO_REJOIN } from '../identity.ts';
 import { assert } from '../invariant.ts';
 import type { Clock, Disk, Done, Millis, RunLog } from '../ports.ts';
 import {
@@ -22,6 +23,8 @@ import type { Recovered } from '../storage/recovery.ts';
 import { type Gzip, snapshotsIn } from '../storage/snapshot-format.ts';
 import type { Snapshots } from '../storage/snapshots.ts';
 import { Room } from '../storage/space/room.ts';
+import { inOrder, type Step } from '../storage/steps.ts';
+import { StorageError } from '../storage/storage-error.ts';
 import { TxnLog } from '../storage/txn-log.ts';
 import { toVitalDisk } from '../storage/vital-disk.ts';
 import { proposalBytesMax } from '../zab/proposal.ts';
@@ -38,6 +41,8 @@ export interface StoredHistoryOptions {
   /** Holds the note that a log exists. Without it, the server can't detect a missing log. */
   readonly noteDisk?: Disk | undefined;
   readonly gzip: Gzip | undefined;
+  /** Runs before each new log file, and so before the first write. */
+  readonly beforeLog?: Step;
   /** The log is durable up to here. */
   readonly onSynced: (zxid: Zxid) => void;
   readonly onSlowSync: (ms: Millis, fileBytes: number) => void;
@@ -106,6 +111,11 @@ export class StoredHistory {
     return this.#open === undefined || this.#open.log.queuedBytes > this.#options.config.logQueuedBytesMax;
   }
 
+  /** See {@link Room.isReclaimable}. */
+  get isReclaimable(): boolean {
+    return this.#open?.room?.isReclaimable ?? false;
+  }
+
   get snapshots(): Snapshots {
     return this.#opened().snapshots;
   }
@@ -117,18 +127,29 @@ export class StoredHistory {
   /** @param opened called once, with the result of recovery or its error */
   open(opened: (outcome: Recovered | { readonly error: Error }) => void): void {
     try {
-      this.#note?.requireLog();
+      this.#note?.requireLog({ hasPeers: this.#hasPeers });
     } catch (error) {
-      return opened({ error: toError(error) });
+      return opened({ error: this.#withRemedy(toError(error)) });
     }
     this.#recover((outcome) => {
-      if ('error' in outcome) return opened(outcome);
+      if ('error' in outcome) return opened({ error: this.#withRemedy(outcome.error) });
       this.#warnOfMissingLog(outcome.recovered);
       this.#begin(outcome);
       const { room } = this.#opened();
       if (room === undefined) return opened(outcome.recovered);
       room.reclaim(this.#note, (error) => opened(error === null ? outcome.recovered : { error }));
     });
+  }
+
+  get #hasPeers(): boolean {
+    const { ensemble, serverId } = this.#options.config;
+    return ensemble?.voters.some((voter) => voter !== serverId) ?? false;
+  }
+
+  #withRemedy(error: Error): Error {
+    if (this.#hasPeers && error instanceof StorageError && /^(LOG|SNAPSHOT|DIGEST)_/.test(error.code))
+      error.message += `\nTo copy the data from the leader, ${HOW_TO_REJOIN}. If they can't serve, see "Recover" in the manual`;
+    return error;
   }
 
   /** Without a note, a missing log may be legitimate: the snapshot may come from a leader or from a backup. */
@@ -319,7 +340,8 @@ export class StoredHistory {
   }
 
   #newLog(lastZxid: Zxid, room: Room | undefined): TxnLog {
-    const { config, clock, metrics, logDisk, onSynced, onSlowSync, onFailure } = this.#options;
+    const { config, clock, metrics, logDisk, onSynced, onSlowSync, onFailure, beforeLog } = this.#options;
+    const keepNote: Step = (done) => (this.#note === undefined ? done(null) : this.#note.keep(done));
     return new TxnLog({
       disk: logDisk,
       lastZxid,
@@ -332,7 +354,7 @@ export class StoredHistory {
         admit: (bytes, write) => this.#admit(room, bytes, write),
       },
       forceSync: config.forceSync,
-      beforeFile: (done) => (this.#note === undefined ? done(null) : this.#note.keep(done)),
+      beforeFile: (done) => inOrder(beforeLog === undefined ? [keepNote] : [beforeLog, keepNote], done),
       clock,
       syncWarningMs: config.syncWarningMs,
       onSyncTime: (ms) => metrics.summaries.fsynctime.record(ms),

@@ -2,7 +2,7 @@ import { counterOf, epochOf, toHex, type Zxid } from 'zookeeper-protocol-ts';
 import type { Disk } from '../ports.ts';
 import { logsFrom, logsInOrder } from './log-replay.ts';
 import { StorageError } from './storage-error.ts';
-import { LOG_HEADER_BYTES, zxidOfLogName } from './txn-log-format.ts';
+import { LOG_HEADER_BYTES, timeOfRecord, zxidOfLogName } from './txn-log-format.ts';
 import { FileWindow, findAt, type TxnLogEntry } from './txn-log-reader.ts';
 
 export interface LogCursorOptions {
@@ -12,6 +12,9 @@ export interface LogCursorOptions {
    */
   readonly provenFrom: Zxid;
 }
+
+/** The time of a transaction. `absent`: the history lacks it. `unknown`: the log doesn't reach back to it. */
+export type TxnTime = number | 'absent' | 'unknown';
 
 /** Where the next transaction is looked for. */
 interface Place {
@@ -68,6 +71,18 @@ export class LogCursor {
       yield endOffset - entry.offset;
     }
     return isReached;
+  }
+
+  /** Looks a transaction up without moving. Yields as {@link moveTo} does. @throws when the disk can't be read */
+  *timeOf(zxid: Zxid): Generator<number, TxnTime> {
+    const [file] = logsFrom(logsInOrder(this.#disk.list()), zxid);
+    if (file === undefined || firstOf(file) > zxid) return 'unknown';
+    for (const { entry, endOffset } of this.#entriesOf(file, LOG_HEADER_BYTES)) {
+      if (entry.zxid === zxid) return timeOfRecord(entry.bytes);
+      if (entry.zxid > zxid) break;
+      yield endOffset - entry.offset;
+    }
+    return 'absent';
   }
 
   /**

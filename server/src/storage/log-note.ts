@@ -37,13 +37,16 @@ export class LogNote {
     return logsInOrder(names).length === 0 && !names.includes(SYNCED_MARK_NAME);
   }
 
-  /** @throws StorageError LOG_MISSING */
-  requireLog(): void {
+  /**
+   * @param options `hasPeers`: other servers have the log's writes, so giving them up is no advice
+   * @throws StorageError LOG_MISSING
+   */
+  requireLog({ hasPeers = false } = {}): void {
     const { disk, logDisk } = this.#options;
     if (!this.isLogMissing) return;
     const what = `the transaction log is missing, which was in ${this.#read()}: is its disk mounted?`;
     const way = `To start without it, and without all writes since the last snapshot, run "zkserver recover --accept-loss". Fencing tokens go back if you only remove ${disk.name}/${LOG_NOTE_NAME}`;
-    throw new StorageError('LOG_MISSING', `${what} ${way}`, { file: logDisk.name });
+    throw new StorageError('LOG_MISSING', hasPeers ? what : `${what} ${way}`, { file: logDisk.name });
   }
 
   /** Writes the note for an existing or imminent log. If that fails, it warns and continues. */

@@ -1,4 +1,5 @@
 import { counterOf, epochOf, OpCode, toError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import type { ByteRange } from '../byte-range.ts';
 import { InvariantError } from '../invariant.ts';
 import type { Disk, DiskFile, Done } from '../ports.ts';
 import { Stamp } from '../tree/stamp.ts';
@@ -15,7 +16,7 @@ export interface Replay {
   /** Applies the next transaction. The record moves on afterwards; its bytes stay as they are. */
   apply(record: TxnRecord): void;
   /** Called for each transaction that is left out, because the snapshot should have it. */
-  readonly onSkipped?: ((stamp: Stamp) => void) | undefined;
+  readonly onSkipped?: ((stamp: Stamp, record: ByteRange) => void) | undefined;
   /** With it, a log that is damaged, cut or missing only ends the replay. The result is then no basis for repairs. */
   readonly onLoss?: ((problem: StorageError) => void) | undefined;
 }
@@ -261,7 +262,8 @@ class History {
     }
     this.#file = file;
     this.entries++;
-    if (this.#snapshot !== undefined && stamp.compare(this.#snapshot) <= 0) return this.#database.onSkipped?.(stamp);
+    if (this.#snapshot !== undefined && stamp.compare(this.#snapshot) <= 0)
+      return this.#database.onSkipped?.(stamp, scanner.record);
     if (this.transactions > 0 && stamp.compare(this.#last) <= 0 && earlier.has(scanner.entry)) return;
     const isNext = stamp.epoch === this.#last.epoch && stamp.counter === this.#last.counter + 1;
     if (this.transactions === 0) this.#requireStart(stamp.zxid, file);

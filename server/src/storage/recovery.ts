@@ -19,7 +19,7 @@ import { type NamedSnapshot, passedOverBackups, readNamedSnapshot } from './snap
 import type { SnapshotDigest } from './snapshot-reader.ts';
 import { inOrder, onFile, type Step } from './steps.ts';
 import { StorageError } from './storage-error.ts';
-import { zxidOfRecord } from './txn-log-format.ts';
+import { timeOfRecord, zxidOfRecord } from './txn-log-format.ts';
 
 export interface RecoveryOptions {
   readonly logDisk: Disk;
@@ -186,7 +186,8 @@ function replayOver(snapshot: NamedSnapshot, file: string, options: RecoveryOpti
   let mismatch = check();
   const end = endsAt === undefined ? undefined : Stamp.of(endsAt);
   let lacksTransactions = false;
-  const onSkipped = (stamp: Stamp): void => {
+  const onSkipped = (stamp: Stamp, record: ByteRange): void => {
+    if (stamp.compare(database.last) === 0) database.last.time = timeOfRecord(record.toBytes());
     lacksTransactions ||= end !== undefined && stamp.compare(end) > 0;
   };
   let hasDigests = false;

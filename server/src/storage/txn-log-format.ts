@@ -47,6 +47,10 @@ export function zxidOfLogName(name: string): Zxid | undefined {
 export const zxidOfRecord = (record: Uint8Array): Zxid =>
   toZxid(new DataView(record.buffer, record.byteOffset, record.byteLength).getBigInt64(RECORD_ZXID_OFFSET));
 
+/** When the leader made the transaction. It follows the zxid. */
+export const timeOfRecord = (record: Uint8Array): number =>
+  Number(new DataView(record.buffer, record.byteOffset, record.byteLength).getBigInt64(RECORD_ZXID_OFFSET + 8));
+
 /** Writes the header of a file. */
 export function writeLogHeader(writer: JuteWriter): void {
   writer.writeInt(LOG_MAGIC);

@@ -7,6 +7,7 @@ import {
   toEpoch,
   toHex,
   toZxid,
+  ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
 import type { Ensemble } from '../ensemble.ts';
@@ -21,6 +22,7 @@ import type { LearnerProgress } from './learner-progress.ts';
 import { LearnerSync } from './learner-sync.ts';
 import { GrantedLease, LeaderLease } from './lease.ts';
 import type { AnnouncedVersion, QuorumMessage } from './messages.ts';
+import { OwnProgress } from './own-progress.ts';
 import { runOf } from './packet-runs.ts';
 import { successorAmong } from './successor.ts';
 
@@ -32,7 +34,7 @@ export interface Epochs {
 
 export interface ZabTiming {
   readonly tickTimeMs: Millis;
-  /** Ticks until discovery and synchronization must be over. */
+  /** Ticks for which discovery and synchronization may make no progress. */
   readonly initLimit: number;
   /** Ticks of silence after which a leader or learner drops its peer. */
   readonly syncLimit: number;
@@ -98,8 +100,11 @@ export class Leader {
   readonly #syncedVoters = new Set<ServerId>();
   #epoch: Epoch;
   #phase: Phase = { kind: 'discovery' };
-  /** The deadline for reaching broadcast. */
-  readonly #establishedBy: Millis;
+  /** The deadline for reaching broadcast. A slow disk or a long transfer moves it while it makes progress. */
+  #establishedBy: Millis;
+  /** Whether it has moved since the learners were last told. */
+  #hasProgressed = false;
+  readonly #ownProgress: OwnProgress;
   /** When the next pings and quorum check are due. */
   #nextPing: Millis;
 
@@ -115,6 +120,7 @@ export class Leader {
     this.#timing = timing;
     this.#epoch = epochs.accepted;
     this.#establishedBy = now + timing.initLimit * timing.tickTimeMs;
+    this.#ownProgress = new OwnProgress(now);
     this.#nextPing = now + timing.tickTimeMs / 2;
   }
 
@@ -185,7 +191,10 @@ export class Leader {
     }
     if (now < this.#nextPing) return [];
     this.#nextPing = now + this.#timing.tickTimeMs / 2;
-    const outputs = this.#dropSilent(now);
+    const { syncLimit, tickTimeMs } = this.#timing;
+    if (this.#ownProgress.stuckMs(this.#isBehindQuorum, this.#history.lastSynced, now) >= syncLimit * tickTimeMs)
+      return [...this.handOver(), ...this.abandon(`its disk has synced nothing for ${syncLimit} ticks`)];
+    const outputs = [...this.#keepWaiting(now), ...this.#dropSilent(now)];
     if (this.#phase.kind === 'broadcast') {
       if (!this.#hasFollowers()) return [...outputs, ...this.abandon('a quorum of followers is gone')];
       return outputs.concat(this.#ping(() => true, clockMs));
@@ -211,6 +220,9 @@ export class Leader {
           return this.#ping((each) => each === learner, clockMs);
         return this.#onAck(learner, message.zxid, now);
       case 'pong':
+        // See `Learner.onDiskProgress`.
+        if (message.zxid === ZERO_ZXID && message.touched.length === 0 && learner.version !== undefined)
+          this.#onWorking(learner, now);
         return [{ kind: 'touch', sessions: message.touched }, ...this.#onPong(learner, message.zxid, clockMs)];
       case 'secret':
         return learner.phase === 'serving' && learner.version !== undefined ? [{ kind: 'secret', link, message }] : [];
@@ -229,7 +241,13 @@ export class Leader {
   /** The learner is reading its history, so it is alive. */
   onHeard(link: LinkId, now: Millis): void {
     const learner = this.#learners.get(link);
-    if (learner !== undefined) learner.heardAt = now;
+    if (learner !== undefined) this.#onWorking(learner, now);
+  }
+
+  onDiskProgress(now: Millis): Output[] {
+    this.#ownProgress.onProgress(now);
+    if (this.#isSavingEpoch) this.#onProgress(now);
+    return [];
   }
 
   onLogSearched(link: LinkId, place: LogPlace | undefined, now: Millis): Output[] {
@@ -314,7 +332,7 @@ export class Leader {
   }
 
   /**
-   * Names the next leader, because this server stops. It must propose nothing afterwards. Apache's followers know no
+   * Names the next leader, because this server stops or its disk hangs. It must propose nothing afterwards. Apache's followers know no
    * such message, so with them the others hold an election.
    */
   handOver(): Output[] {
@@ -328,6 +346,41 @@ export class Leader {
 
   #refuse(link: LinkId, reason: string): Output[] {
     return [...this.onLinkClosed(link), { kind: 'close', link, reason }];
+  }
+
+  // --- slow disks ---------------------------------------------------------------------------------------------------
+
+  get #isSavingEpoch(): boolean {
+    return this.#phase.kind === 'savingAccepted' || this.#phase.kind === 'savingCurrent';
+  }
+
+  /** Whether the others would get on without this server's disk. What they commit before it, they commit by themselves. */
+  get #isBehindQuorum(): boolean {
+    if (!this.#isSavingEpoch) return this.#history.lastSynced < this.#history.lastDelivered;
+    const learners = [...this.#learners.values()];
+    return this.#membership.hasQuorum((voter) => learners.some(({ id, isVoter }) => isVoter && id === voter));
+  }
+
+  #onWorking(learner: LearnerProgress, now: Millis): void {
+    learner.heardAt = now;
+    learner.ackedAt = now;
+    if (!waitsForOthers(learner.phase) && this.#membership.isVoter(learner.id)) this.#onProgress(now);
+  }
+
+  #onProgress(now: Millis): void {
+    this.#establishedBy = now + this.#timing.initLimit * this.#timing.tickTimeMs;
+    this.#hasProgressed = true;
+  }
+
+  /** Learners that have done their part hear nothing of the others' progress. Apache's would fail on a ping now. */
+  #keepWaiting(now: Millis): Output[] {
+    if (!this.#hasProgressed) return [];
+    this.#hasProgressed = false;
+    const waiting = [...this.#learners.values()].filter(({ phase }) => waitsForOthers(phase));
+    for (const learner of waiting) learner.heardAt = now;
+    return waiting
+      .filter(({ version }) => version !== undefined)
+      .map(({ link }) => send(link, { kind: 'ping', zxid: ZERO_ZXID }));
   }
 
   // --- pings --------------------------------------------------------------------------------------------------------
@@ -638,3 +691,6 @@ const NO_VOTE = 'it has no vote in the new member list';
 /** Whether a learner in this phase receives new proposals. */
 const isForwarded = (phase: LearnerProgress['phase']): boolean =>
   phase === 'syncing' || phase === 'synced' || phase === 'serving';
+
+const waitsForOthers = (phase: LearnerProgress['phase']): boolean =>
+  phase === 'info' || phase === 'accepted' || phase === 'synced';

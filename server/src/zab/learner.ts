@@ -11,6 +11,12 @@ import type { AnnouncedVersion, QuorumMessage } from './messages.ts';
 import { runOf } from './packet-runs.ts';
 import { memoryOf } from './proposal.ts';
 
+/** See `peer/election-pace.ts`. */
+interface Pace {
+  readonly electionMs: Millis;
+  onStall(): void;
+}
+
 export interface LearnerOptions {
   readonly self: ServerId;
   readonly membership: Membership;
@@ -23,8 +29,10 @@ export interface LearnerOptions {
   readonly version?: AnnouncedVersion;
   /** Default: {@link BACKLOG_BYTES_MAX}. */
   readonly backlogBytesMax?: number | undefined;
-  /** Its tree differs from that of its last leader. Default: false. */
+  /** It has given up its tree. Default: false. */
   readonly needsSnapshot?: boolean;
+  /** Default: elections take no time. */
+  readonly pace?: Pace;
 }
 
 /**
@@ -113,6 +121,7 @@ export class Learner {
   readonly #dialUntil: Millis;
   readonly #backlogBytesMax: number;
   readonly #needsSnapshot: boolean;
+  readonly #pace: Pace;
   #nextDial = Number.POSITIVE_INFINITY;
 
   constructor({
@@ -127,7 +136,9 @@ export class Learner {
     version,
     backlogBytesMax,
     needsSnapshot = false,
+    pace = { electionMs: 0, onStall: () => undefined },
   }: LearnerOptions) {
+    this.#pace = pace;
     this.#needsSnapshot = needsSnapshot;
     this.#backlogBytesMax = backlogBytesMax ?? BACKLOG_BYTES_MAX;
     this.#self = self;
@@ -210,8 +221,10 @@ export class Learner {
     if (this.#phase.kind === 'ended') return [];
     if (now >= this.#heardAt + this.#limit()) return this.abandon(`the leader was silent for ${this.#limit()} ms`);
     if (now >= this.#leaseDeadline()) {
-      if (this.#doubtedAt > this.#heardAt)
+      if (this.#doubtedAt > this.#heardAt) {
+        this.#pace.onStall();
         return this.abandon(`the leader was silent for ${Math.round(now - this.#heardAt)} ms, and the lease has ended`);
+      }
       this.#doubtedAt = now;
     }
     if (this.#phase.kind === 'applying') return this.#applySlice(this.#phase.sliceBytes, now);
@@ -253,6 +266,7 @@ export class Learner {
   /** @param clockMs for the lease: see `QuorumPeer.step` */
   onMessage(link: LinkId, message: QuorumMessage, now: Millis, clockMs = now): Output[] {
     if (link !== this.#link || this.#phase.kind === 'ended') return [];
+    if (this.isEstablished && now - this.#heardAt > this.#silenceMs) this.#pace.onStall();
     this.#heardAt = now;
     if (message.kind === 'ping') return this.#onPing(message, clockMs);
     const { kind } = this.#phase;
@@ -293,6 +307,14 @@ export class Learner {
   /** Any bytes from the leader show that it is alive. */
   onHeard(link: LinkId, now: Millis): void {
     if (link === this.#link) this.#heardAt = now;
+  }
+
+  /** Tells a leader of ours that this follower is slow, and not stuck. */
+  onDiskProgress(now: Millis): Output[] {
+    // Here the leader waits for this disk, so its silence means nothing.
+    if (this.#phase.kind === 'savingAccepted' || this.#phase.kind === 'beginning') this.#heardAt = now;
+    const isUnderstood = this.#isVoter && this.#leaderVersion !== undefined;
+    return isUnderstood ? [this.#send({ kind: 'pong', zxid: ZERO_ZXID, touched: [] })] : [];
   }
 
   onEpochSaved(which: EpochKind): Output[] {
@@ -485,8 +507,8 @@ export class Learner {
   }
 
   /**
-   * A learner serves nobody once its lease has ended, so it doesn't wait for `syncLimit`. It leaves in two steps: after a
-   * stall of its own, the leader's bytes may still be unread at the first.
+   * A learner serves nobody once its lease has ended, so it waits no longer than an election would take. It leaves in two
+   * steps: after a stall of its own, the leader's bytes may still be unread at the first.
    */
   #leaseDeadline(): Millis {
     const { tickTimeMs, syncLimit } = this.#timing;
@@ -494,7 +516,12 @@ export class Learner {
     if (!hasLease || syncLimit > SYNC_LIMIT_USUAL) return Number.POSITIVE_INFINITY;
     const lastChanceMs = LAST_CHANCE_TICKS * tickTimeMs;
     if (this.#doubtedAt > this.#heardAt) return this.#doubtedAt + lastChanceMs;
-    return this.#heardAt + Math.max(LEASE_TICKS * tickTimeMs, SILENCE_MS_MIN) - lastChanceMs;
+    return this.#heardAt + Math.max(this.#silenceMs, this.#pace.electionMs) - lastChanceMs;
+  }
+
+  /** How long the leader may be silent while elections are quick. */
+  get #silenceMs(): Millis {
+    return Math.max(LEASE_TICKS * this.#timing.tickTimeMs, SILENCE_MS_MIN);
   }
 
   /** Whether NEWLEADER is acknowledged. An Apache ZooKeeper leader drops a learner that answers a ping before that. */

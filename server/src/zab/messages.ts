@@ -98,7 +98,7 @@ export type QuorumMessage =
 
 /**
  * From a leader: the id of its ensemble, and the digest of its database at `zxid`. A follower sends it back with the id
- * that it has stored. Only between members that have introduced themselves. A long and a string.
+ * that it has stored. Only between members that have introduced themselves. A long, a string, and the verdict's string.
  */
 export interface CheckMessage {
   readonly kind: 'check';
@@ -106,7 +106,20 @@ export interface CheckMessage {
   readonly zxid: Zxid;
   /** Unsigned 64 bits. */
   readonly digest: bigint;
+  readonly verdict?: Verdict | undefined;
 }
+
+/**
+ * Only between members that have named their trees.
+ *
+ * - `agreed`, from a follower: this is its own digest too.
+ * - `disputed`, from a leader: their trees differ, and no quorum has decided yet.
+ * - `outvoted`, from a leader: a quorum has the leader's tree.
+ */
+export type Verdict = (typeof VERDICTS)[number];
+const VERDICTS = ['agreed', 'disputed', 'outvoted'] as const;
+
+export type LearnerInfo = Extract<QuorumMessage, { kind: 'learnerInfo' }>;
 
 /**
  * A message between our leader and an observer behind our follower. On the wire, the zxid is the channel and the data
@@ -242,7 +255,9 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
     case QuorumPacketType.CHECK: {
       const reader = contents(data, 'digest');
       const digest = BigInt.asUintN(64, reader.readLong());
-      return { kind: 'check', zxid, digest, ensemble: parseId(reader.readString() ?? '') };
+      const ensemble = parseId(reader.readString() ?? '');
+      const word = reader.remaining > 0 ? reader.readString() : undefined;
+      return { kind: 'check', zxid, digest, ensemble, verdict: VERDICTS.find((each) => each === word) };
     }
     case QuorumPacketType.HANDOVER:
       return { kind: 'handOver', successor: toServerId(contents(data, 'successor').readLongAsNumber()) };
@@ -415,10 +430,11 @@ function writeAnnouncement(writer: JuteWriter, { version, introduction }: Announ
   if (introduction !== undefined) writer.writeRaw(Buffer.from(` ${formatIntroduction(introduction)}`));
 }
 
-const writeCheck = ({ digest, ensemble }: CheckMessage): Uint8Array =>
+const writeCheck = ({ digest, ensemble, verdict }: CheckMessage): Uint8Array =>
   written((writer) => {
     writer.writeLong(BigInt.asIntN(64, digest));
     writer.writeString(formatId(ensemble));
+    if (verdict !== undefined) writer.writeString(verdict);
   });
 
 const writeActivation = (designated: ServerId, txn: Uint8Array): Uint8Array =>

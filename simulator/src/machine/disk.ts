@@ -256,6 +256,7 @@ export class SimulatedDisk {
         const upTo = this.#forgottenEntries + this.#unsyncedEntries.length;
         this.#start(owner, 'syncDirectory', '', done, (part) => this.#syncEntries(upTo, part));
       },
+      usedBy: (name) => this.#entries.get(name)?.allocatedBytes,
       space: () =>
         Number.isFinite(this.capacityBytes)
           ? { totalBytes: this.capacityBytes, freeBytes: Math.max(this.capacityBytes - this.usedBytes, 0) }

@@ -65,23 +65,33 @@ describe('the volumes of a former installation', () => {
   it.each([
     ['with their id', (volume) => volume],
     ['without an id', withoutId],
-  ])('stay out beside a new server, also while that is down: %s', async (_, prepare) => {
+  ])('wait while a new server serves, which may grow into their addresses: %s', async (_, prepare) => {
     const site = new Installation({ settings: AS_IN_THE_CHART });
     const old = (await formerVolumes(site)).map(prepare);
     site.listed = ['s1'];
     await site.install();
     site.listed = ALL;
     await undisturbed(site, ['s1'], () => ['s2', 's3'].map((name, index) => site.start(name, old[index + 1])));
-    expect(whyNotReady(site.server('s2').view())).toMatch(/another ensemble runs at s1:3888.*empty its data folders/);
+    expect(whyNotReady(site.server('s2').view())).toMatch(/another ensemble runs at s1:3888.*stop it/);
 
     site.stop('s1');
-    for (const name of ['s2', 's3']) site.start(name);
-    await site.ticks(20);
-    expect(site.serving).toEqual([]);
+    await site.ticks(12);
+    expect(site.serving).toEqual(['s2', 's3']);
 
     site.start('s1', EMPTY);
     await site.untilServing(ALL);
     expect(pathsOf(site, 's1')).toHaveLength(3);
+  });
+
+  it('stay out while a quorum of another ensemble is down, also after a restart', async () => {
+    const site = new Installation();
+    const [old] = await formerVolumes(site);
+    await site.install();
+    await undisturbed(site, ['s2', 's3'], () => site.start('s1', old));
+    for (const name of ALL) site.stop(name);
+    site.start('s1');
+    await site.ticks(20);
+    expect(site.whyOut('s1')).toContain('and has a quorum');
   });
 
   it('keep a new server out if they serve first, and go on through their own rolling restart', async () => {
@@ -154,6 +164,25 @@ describe('a member with another tree', () => {
     expect([site.leaders.includes('s3'), pathsOf(site, 's3')]).toEqual([false, site.written]);
   });
 
+  it.each(['s1', 's3'])(
+    'changes no file against one other member, and loses when the third comes: %s',
+    async (wrong) => {
+      const site = new Installation();
+      const [old] = await formerVolumes(site);
+      await (await site.install()).write('s2', 3);
+      for (const name of ALL) site.stop(name);
+      site.start(wrong, withoutId(old));
+      site.start('s2');
+      const before = [wrong, 's2'].map((name) => site.volume(name));
+      await site.ticks(30);
+      expect([wrong, 's2'].map((name) => site.volume(name))).toEqual(before);
+      for (const name of [wrong, 's2']) expect(site.whyOut(name)).toContain('both keep their data');
+      site.start(wrong === 's1' ? 's3' : 's1');
+      await site.untilServing(ALL);
+      for (const name of ALL) expect(pathsOf(site, name)).toEqual(site.written);
+    },
+  );
+
   it.each([[[]], [['observerMasterPort=2191']]])('is found while it serves: %j', async (settings) => {
     const site = new Installation({ voters: 4, settings: [...AS_IN_THE_CHART, ...settings] });
     await site.install();
@@ -169,6 +198,34 @@ describe('a member with another tree', () => {
     await site.ticks(10);
     site.requireOneTree();
     expect([site.serving.length, mismatchesOf(site, name)]).toEqual([4, 1]);
+  });
+});
+
+describe("a member's folder that is served alone", () => {
+  it('gets a new id at its first write, and keeps that one', async () => {
+    const site = await new Installation().install();
+    const ids = [];
+    for (const writes of [false, true, true]) {
+      site.start('s1', undefined, { alone: 'standalone' });
+      await site.ticks(2);
+      if (writes) await site.write('s1');
+      ids.push(idOf(site, 's1'));
+    }
+    expect(ids).toEqual([idOf(site, 's2'), expect.not.stringContaining(idOf(site, 's2')), ids[1]]);
+  });
+
+  it('keeps no quorum out while it serves at a listed address', async () => {
+    const site = await new Installation().install();
+    for (const name of ALL) site.stop(name);
+    site.start('s3', undefined, { alone: 'as an ensemble of one' });
+    await site.untilServing(['s3']);
+    site.start('s1');
+    await site.ticks(4);
+    expect(site.whyOut('s1')).toContain('Start the other members');
+    site.start('s2');
+    await site.ticks(6);
+    expect(site.serving.toSorted()).toEqual(ALL);
+    expect(site.log.join()).not.toContain('empty');
   });
 });
 

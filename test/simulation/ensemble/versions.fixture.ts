@@ -9,9 +9,9 @@ import type { ClockOptions } from '../../../simulator/src/machine/clock.ts';
 import { type ServerProgram, startServer } from '../../../simulator/src/machine/start-server.ts';
 import type { World } from '../../support/simulator/world.ts';
 
-/** The server of commit 0102efa, as it was published. */
-export async function loadReleasedServer(): Promise<ServerProgram> {
-  const archive = fileURLToPath(new URL('../../released/fixtures/0102efa/packages.tgz', import.meta.url));
+/** The server of a release, as it was published. */
+export async function loadReleasedServer(commit = '0102efa'): Promise<ServerProgram> {
+  const archive = fileURLToPath(new URL(`../../released/fixtures/${commit}/packages.tgz`, import.meta.url));
   const folder = mkdtempSync(join(tmpdir(), 'released-server-'));
   try {
     const modules = join(folder, 'node_modules');

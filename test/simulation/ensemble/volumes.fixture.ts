@@ -19,7 +19,7 @@ export const AS_IN_THE_CHART = ['reconfigEnabled=true', 'db.autocreate=false', '
 /** Reads every znode and session, so that it doesn't rest on the digest that the servers compare. */
 export function treeOf({ database: { tree, sessions } }: Server): string {
   const znodes = [...tree.znodes()].filter((node) => !tree.pathOf(node).startsWith('/zookeeper/'));
-  const lines = znodes.map((node) => `${tree.pathOf(node)} ${tree.mzxid(node)} ${tree.data(node) ?? ''}`);
+  const lines = znodes.map((node) => `${tree.pathOf(node)} ${tree.mzxid(node)} ${Buffer.from(tree.data(node) ?? [])}`);
   return [...lines, ...[...sessions.keys()].map(String)].sort().join('\n');
 }
 
@@ -39,6 +39,8 @@ export interface StartOptions {
   /** The hosts in its settings. Default: {@link Installation.listed}. */
   readonly listed?: readonly string[];
   readonly program?: ServerProgram | undefined;
+  /** Its settings lack the other members. */
+  readonly alone?: 'standalone' | 'as an ensemble of one';
 }
 
 export class Installation {
@@ -50,9 +52,16 @@ export class Installation {
   readonly written: string[] = [];
   readonly #settings: readonly string[];
   readonly #servers = new Map<string, Server>();
+  readonly #program: StartOptions['program'];
   #clients = 0;
 
-  constructor({ seed = 1, voters = 3, settings = [] as readonly string[] } = {}) {
+  constructor({
+    seed = 1,
+    voters = 3,
+    settings = [] as readonly string[],
+    program = undefined as StartOptions['program'],
+  } = {}) {
+    this.#program = program;
     this.#settings = settings;
     this.listed = Array.from({ length: voters }, (_, index) => `s${index + 1}`);
     this.world = new World({
@@ -85,15 +94,23 @@ export class Installation {
 
   /** Starts or restarts the server, with another volume if one is given. */
   start(name: string, volume?: Volume, options: StartOptions = {}): void {
-    const { myid = Number(name.slice(1)), listed = this.listed, program } = options;
+    const { myid = Number(name.slice(1)), listed = this.listed, program = this.#program, alone } = options;
     this.stop(name);
     if (volume !== undefined) {
       this.world.powerLoss(this.world.spawn(name));
       this.world.disk(name, 'version-2').replaceWith(volume);
     }
     const zooCfg = [
-      ...[`tickTime=${TICK_MS}`, 'initLimit=10', 'syncLimit=5', 'standaloneEnabled=false', 'skipACL=yes'],
-      ...listed.map((host, index) => `server.${index + 1}=${host}:2888:3888;2181`),
+      ...[
+        `tickTime=${TICK_MS}`,
+        'initLimit=10',
+        'syncLimit=5',
+        `standaloneEnabled=${alone === 'standalone'}`,
+        'skipACL=yes',
+      ],
+      ...listed
+        .map((host, index) => `server.${index + 1}=${host}:2888:3888;2181`)
+        .filter((_, index) => !alone || index + 1 === myid),
       ...this.#settings,
     ];
     const create = (ports: ServerOptions) => new (program?.Server ?? RecordingServer)(ports);

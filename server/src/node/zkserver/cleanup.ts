@@ -59,9 +59,11 @@ export async function cleanup(words: readonly string[]): Promise<void> {
   }
   const say = (line: string): void => console.error(line);
   const compression = snapshotsIn(snapshotDisk.list())[0]?.compression ?? 'none';
-  await freeVolume({ ...config, snapshotCompression: compression }, { info: say, warn: say, error: say });
-  // Another program may have filled the volume. Then all that could go is gone.
-  if (hasFullVolume(config) && logsInOrder(logDisk.list()).length > 0) throw new ToolError('the volume is still full');
+  const isFreed = await freeVolume(
+    { ...config, snapshotCompression: compression },
+    { info: say, warn: say, error: say },
+  );
+  if (!isFreed) throw new ToolError('the volume is still full');
 }
 
 async function purge(logDisk: FileDisk, snapshotDisk: FileDisk, count: number): Promise<void> {

@@ -3,6 +3,8 @@
  * but that snapshot needs room before any log may go. So it is written to a spare folder on another disk, and a link
  * stands in for it. The server reads it back and removes the logs, and then the snapshot takes the place of its link.
  *
+ * Meanwhile that folder has the only copy, and only the operator knows one that outlasts a restart. So there is no default.
+ *
  * Invariant: at every moment, recovery finds the whole history in synced files. The next start finishes after a crash.
  */
 import * as fs from 'node:fs';
@@ -29,8 +31,6 @@ import { SystemMachine } from '../system-machine.ts';
 import { SystemClock } from '../time/system-clock.ts';
 
 const SPARE_VARIABLE = 'ZOO_SPARE_DIR';
-/** Unlike /tmp, it outlasts a reboot. */
-const SPARE_DEFAULT = '/var/tmp';
 /** Short, because a link of up to 59 bytes needs no block on ext4. */
 const SPARE_PREFIX = 'zk-spare-';
 /** What `statfs` reports for tmpfs and ramfs. */
@@ -45,7 +45,7 @@ export function adviceFor(error: unknown, { purgeIntervalMs }: ServerConfig): st
   if (!/\b(ENOSPC|EDQUOT)\b/.test(toError(error).message)) return undefined;
   return purgeIntervalMs === 0
     ? 'the volume is full: set autopurge.purgeInterval=1 and start again, or run "zkserver cleanup -n 3"'
-    : 'the volume is full: the next start frees what it can. If that is not enough, enlarge the volume';
+    : 'the volume is full, and the data is intact. Free some space outside version-2, or enlarge the volume, and start again';
 }
 
 export const hasFullVolume = ({ dataDir, dataLogDir }: FolderNames): boolean =>
@@ -71,17 +71,25 @@ export function snapshotAway({ dataDir }: FolderNames): (SnapshotName & { readon
 
 /**
  * Frees what can be freed. It warns if the spare folder can't be used, and has then lost nothing.
+ * @returns false if logs are left that fill the volume
  * @throws StorageError if a server uses the folders, or their history can't be read
  */
-export async function freeVolume(config: ServerConfig, runLog: RunLog): Promise<void> {
+export async function freeVolume(config: ServerConfig, runLog: RunLog): Promise<boolean> {
   const names = [config.dataLogDir, config.dataDir].map(versionFolder);
-  if (!names.every((name) => fs.existsSync(name))) return;
+  if (!names.every((name) => fs.existsSync(name))) return true;
   const folders = await DataFolders.open({ ...config, reconfigEnabled: false }, runLog, { startsServer: false });
   try {
     const { logDisk, snapshotDisk = logDisk, noteDisk } = folders.disks;
     const volume = { config, runLog, logDisk, snapshotDisk, noteDisk };
-    if (snapshotAway(config) === undefined) await sendAway(volume);
+    if (snapshotAway(config) === undefined) {
+      // Opening an empty folder would make it a new server's.
+      if (logsInOrder(logDisk.list()).length === 0) return true;
+      const { database, isReclaimable } = await reclaim(volume);
+      if (!isReclaimable || !hasFullVolume(config)) return true;
+      await sendAway(database, volume);
+    }
     await bringBack(volume);
+    return logsInOrder(logDisk.list()).length === 0 || !hasFullVolume(config);
   } finally {
     await folders.close();
   }
@@ -94,7 +102,7 @@ interface Volume extends Folders {
 }
 
 /** Opens and closes the folders as a server that purges does. */
-async function reclaim({ config, runLog, logDisk, snapshotDisk, noteDisk }: Volume): Promise<Database> {
+async function reclaim({ config, runLog, logDisk, snapshotDisk, noteDisk }: Volume): Promise<StoredHistory> {
   const unused = (): void => undefined;
   const history = new StoredHistory({
     ...{ runLog, logDisk, snapshotDisk, gzip: nodeGzip, clock: new SystemClock(), metrics: new ServerMetrics() },
@@ -107,16 +115,16 @@ async function reclaim({ config, runLog, logDisk, snapshotDisk, noteDisk }: Volu
     history.open((outcome) => ('error' in outcome ? failed(outcome.error) : opened(outcome))),
   );
   await promisify(history.close).call(history);
-  return history.database;
+  return history;
 }
 
-async function sendAway(volume: Volume): Promise<void> {
-  const { config, runLog, logDisk, snapshotDisk } = volume;
-  // Opening an empty folder would make it a new server's.
-  if (logsInOrder(logDisk.list()).length === 0) return;
-  const database = await reclaim(volume);
-  if (!hasFullVolume(config) || logsInOrder(logDisk.list()).length === 0) return;
-  const spare = resolve(process.env[SPARE_VARIABLE] || SPARE_DEFAULT);
+async function sendAway(database: Database, volume: Volume): Promise<void> {
+  const { config, runLog, snapshotDisk } = volume;
+  const remedy = `Set ${SPARE_VARIABLE} to a folder on another disk that outlasts restarts, or enlarge the volume, and try again`;
+  const named = process.env[SPARE_VARIABLE];
+  if (!named)
+    return runLog.warn(`the volume has no room for a snapshot that replaces the logs, so they stay. ${remedy}`);
+  const spare = resolve(named);
   let own: string | undefined;
   try {
     if (IN_MEMORY.has(fs.statfsSync(spare).type >>> 0)) throw new Error('it is in memory, and a power loss empties it');
@@ -135,7 +143,6 @@ async function sendAway(volume: Volume): Promise<void> {
     runLog.warn(`the volume has no room for ${writer.name}: it stays in ${own} until the logs are removed`);
   } catch (error) {
     if (own !== undefined) fs.rmSync(own, { recursive: true, force: true });
-    const remedy = `Set ${SPARE_VARIABLE} to a folder on another disk, or enlarge the volume`;
     runLog.warn(`the volume is full, and ${spare} can't hold a snapshot: ${toError(error).message}. ${remedy}`);
   }
 }

@@ -7,7 +7,8 @@ import { type Backup, installBackup, readBackup, UPLOAD_NAME } from '../../admin
 import type { ServerConfig } from '../../config/config.ts';
 import { EnsembleLines } from '../../config/ensemble-lines.ts';
 import type { Ensemble } from '../../ensemble.ts';
-import type { RunLog } from '../../ports.ts';
+import { HOW_TO_REJOIN } from '../../identity.ts';
+import { type RunLog, textOf } from '../../ports.ts';
 import { inOneLine, splitLine } from '../../quorum/membership/ensemble-text.ts';
 import { replaceLists } from '../../quorum/membership/stored-membership.ts';
 import { asideNotice } from '../../storage/history-change.ts';
@@ -25,11 +26,13 @@ import { nodeGzip } from '../gzip.ts';
 import { OpenedFile } from '../readable-file.ts';
 import { SystemRandom } from '../system-random.ts';
 import { CONFIG_FLAGS, findConfig, lackOf } from './config-source.ts';
+import { workingMember } from './running-members.ts';
 import { answerSigns } from './signs.ts';
-import { readConfig } from './zoo-cfg-file.ts';
+import { type ConfigSource, readConfig } from './zoo-cfg-file.ts';
 
 const USAGE = `usage: zkserver recover [--from BACKUP] [--accept-loss] [--members LIST] [--token-floor N] [zoo.cfg]
   Makes a new ensemble of a stopped server's data. All sessions end, and fencing tokens go on rising.
+  It refuses while the other members serve.
   --from BACKUP    takes the data from this snapshot; - is the standard input
   --accept-loss    keeps what comes before a damaged, cut or missing log
   --members LIST   such as "server.1=zk1:2888:3888;2181 server.2=…"; default: the list in the settings
@@ -55,7 +58,7 @@ type Disks = Required<Pick<DataFolders['disks'], 'logDisk' | 'snapshotDisk'>> & 
 /**
  * Begins a new history in the folders of a server that is stopped: with their data, or with a backup. The former files
  * are kept aside.
- * @throws if it can't; invalid arguments, unusable data and folders in use change nothing. It can be run again
+ * @throws if it can't; invalid arguments, unusable data, a serving ensemble and folders in use change nothing. It can be run again
  */
 export async function recover(words: readonly string[]): Promise<void> {
   const { values: flags, positionals } = parseTool(words, FLAGS);
@@ -68,6 +71,7 @@ export async function recover(words: readonly string[]): Promise<void> {
   // Without the log in another image's folder, the new history would lack its writes for good.
   for (const warning of answerSigns(config)) runLog.warn(warning);
   const members = membersOf(flags.members, config);
+  if (members !== undefined) await requireNoQuorum(source, members);
   if (flags.from === undefined && floor === undefined && !existsSync(versionFolder(config.dataDir)))
     throw noData(config);
   const folders = await DataFolders.open(config, runLog, { startsServer: false });
@@ -102,7 +106,31 @@ async function install(data: Backup, { disks, config, members: list, floor }: In
   console.log(`recovered ${data.tree.nodeCount} znodes; new fencing tokens are above ${makeZxid(epoch, 1)}`);
   if (members === undefined) return;
   console.log(`the members are: ${inOneLine(members.text)}`);
-  if ([...members.members].length > 1) console.log('empty the data folders of the other members, then start all');
+  if ([...members.members].length > 1) console.log(nextSteps(members));
+}
+
+/** Empty members that are a quorum by themselves would begin an ensemble without the data. */
+function nextSteps({ voters }: Ensemble): string {
+  const needed = Math.floor(voters.length / 2);
+  const others = ['', ' and only one other voter'][needed] ?? ` and only ${needed} other voters`;
+  return (
+    'stop the other members, keep a copy of their data, and empty their data folders except for myid. ' +
+    `Start this member${others}. When this member leads, start the rest`
+  );
+}
+
+/** @throws ToolError */
+async function requireNoQuorum(source: ConfigSource, members: Ensemble): Promise<void> {
+  const warn = (error: unknown): undefined =>
+    void runLog.warn(`the other members may not answer, so make sure that they are stopped: ${toError(error).message}`);
+  // A recovery must be possible where the secrets are not at hand.
+  const { config } = await readConfig(source).catch((error) => warn(error) ?? readConfig(source, { skipsSasl: true }));
+  const member = await workingMember(config, members, runLog).catch(warn);
+  if (member === undefined) return;
+  throw new ToolError(
+    `server ${member.id} at ${textOf(member.electionAddress)} has a quorum, so nothing is changed. ` +
+      `One member needs no recovery: ${HOW_TO_REJOIN}`,
+  );
 }
 
 /** @throws ToolError */

@@ -1,7 +1,7 @@
 import type { ServerId } from 'zookeeper-protocol-ts';
 import type { Notification } from '../../election/notification.ts';
 import { addressesOf, type Ensemble, type Member } from '../../ensemble.ts';
-import { areStrangers, type Introduction, isFirm, replaces } from '../../identity.ts';
+import { areStrangers, HOW_TO_REJOIN, type Introduction, isFirm, replaces } from '../../identity.ts';
 import type { Input } from '../../peer/contract.ts';
 import { type Address, type Millis, type RunLog, textOf } from '../../ports.ts';
 import type { QuorumPeer } from '../../quorum-peer.ts';
@@ -39,6 +39,8 @@ export interface AdmissionOptions {
 
 /** How long the first roll call waits for answers, and how often it is repeated. */
 const ROLL_CALL_MS = 1000;
+/** A rival that has been silent for so long is gone. */
+const GONE_MS = 3 * ROLL_CALL_MS;
 
 const IF_COPY = 'If its folder is a copy, make a new ensemble of it with "zkserver recover"';
 
@@ -47,14 +49,23 @@ interface Target {
   readonly addresses: readonly Address[];
 }
 
+interface Heard {
+  readonly at: Millis;
+  /**
+   * It serves with a list that `reconfig` can extend. This server may have been started to join it, on a volume that was
+   * left over. Their clients would then reach two leaders, so even a quorum waits while it serves.
+   */
+  readonly mayGrow: boolean;
+}
+
 /**
  * Decides whether a server that starts may take part in elections. Until it serves for the first time, it asks the
  * listed addresses who is there. It stays out if another ensemble runs at one of them, or if its own address leads to
  * another server.
  *
- * Invariants: a server that has served gives way only to the owner of its address, and it vouches for those of its ensemble that start. So a
- * stranger stops no ensemble that serves. A rival counts until its address answers otherwise, also across restarts: a
- * restart of the rival must not let two ensembles serve.
+ * Invariants: a server that has served gives way only to the owner of its address. It vouches for those of its ensemble that
+ * start, and so does a quorum of them. A rival counts while it answers. Only a quorum of rivals also counts while it is
+ * down, and across restarts: this server must not win their next election.
  */
 export class Admission {
   readonly #options: AdmissionOptions;
@@ -65,6 +76,10 @@ export class Admission {
   readonly #settled = new Set<string>();
   /** Since when each address has served in an epoch that this server has left behind. */
   readonly #behindSince = new Map<string, Millis>();
+  /** The last answer of each address. */
+  readonly #heard = new Map<string, Heard>();
+  /** The members that have answered with data of this ensemble. */
+  readonly #kin = new Set<ServerId>();
   #ownAddress: 'unknown' | 'own' | 'taken' = 'unknown';
   #isVouchedFor = false;
   #isAdmitted = false;
@@ -80,16 +95,31 @@ export class Admission {
   /** Why this server stays out, with the remedy. */
   get whyOut(): string | undefined {
     if (this.#hasServed) return undefined;
-    const { identity } = this.#options;
     if (this.#ownAddress === 'taken') return this.#whyTaken;
     if (this.#isElsewhere)
       return `the stored list has none of the configured members, and puts this server elsewhere. ${IF_COPY}`;
-    const rival = [...this.#targets].find(([address]) => identity().rivals.has(address));
-    if (rival === undefined || this.#isVouchedFor) return undefined;
-    return (
-      `another ensemble runs at ${rival[0]}, the address of server ${rival[1].server}. ` +
-      "To join it, stop this server and empty its data folders. To keep this server's data, do that to the other ensemble's members"
-    );
+    return this.#isVouchedFor ? undefined : this.#whyRivalled;
+  }
+
+  get #whyRivalled(): string | undefined {
+    const { self, peer, configured, identity, now } = this.#options;
+    const { rivals } = identity();
+    const lists = [configured, peer.membership.committed];
+    const hasQuorum = lists.every((list) => list.hasQuorum((voter) => voter === self || this.#kin.has(voter)));
+    let why: string | undefined;
+    for (const [address, { server }] of this.#targets) {
+      const id = rivals.get(address);
+      if (id === undefined || !lists.some((list) => list.isVoter(server))) continue;
+      const what = `another ensemble runs at ${address}, the address of server ${server}`;
+      if (!hasQuorum && lists.some((list) => list.hasQuorum((voter) => rivals.get(addressIn(list, voter)) === id)))
+        return `${what}, and has a quorum. To join it, ${HOW_TO_REJOIN}`;
+      const heard = this.#heard.get(address);
+      if (heard === undefined || now() > heard.at + GONE_MS) continue;
+      if (heard.mayGrow)
+        why ??= `${what}. If that server has the wrong data, stop it. Otherwise see "One history" in the manual`;
+      else if (!hasQuorum) why ??= `${what}. Start the other members, so that a quorum can decide`;
+    }
+    return why;
   }
 
   get #whyTaken(): string {
@@ -171,9 +201,11 @@ export class Admission {
   }
 
   #judge(address: string, answer: Notification): void {
-    const { identity, save, step } = this.#options;
+    const { identity, peer, save, step, now } = this.#options;
     const { introduction: other, configuration } = answer;
     const { id, rivals } = identity();
+    const isDynamic = peer.membership.isDynamic && (parseEnsemble(configuration)?.version ?? 0n) > 0n;
+    this.#heard.set(address, { at: now(), mayGrow: isDynamic && other?.standing === 'serving' });
     const verdict = other === undefined ? 'harmless' : this.#verdictOn(address, other, answer);
     if (verdict === 'rival') save({ rivals: new Map([...rivals, [address, other?.ensemble?.value ?? '']]) });
     if (verdict !== 'harmless') return;
@@ -181,6 +213,7 @@ export class Admission {
     this.#settled.add(address);
     const isKin = other?.ensemble?.value === id?.value;
     if (other === undefined || (isKin && other.standing !== 'new')) this.#isVouchedFor = true;
+    if (other !== undefined && isKin && answer.peerEpoch > 0) this.#kin.add(other.server);
     // A volume that was rolled back may have a list in which this server needs nobody.
     if (other !== undefined && isKin && isFirm(id)) step({ kind: 'listSeen', from: other.server, configuration });
   }
@@ -218,8 +251,11 @@ export class Admission {
   #decide(): void {
     const { runLog, step } = this.#options;
     const { whyOut } = this;
-    if (whyOut !== undefined && whyOut !== this.#logged) runLog.error(`this server stays out: ${whyOut}`);
-    this.#logged = whyOut;
+    // Further answers may still change the reason, or remove it.
+    if (this.#awaited.size === 0 && whyOut !== this.#logged) {
+      if (whyOut !== undefined) runLog.error(`this server stays out: ${whyOut}`);
+      this.#logged = whyOut;
+    }
     const awaitsOwn = [...this.#ownTarget.keys()].some((address) => this.#awaited.has(address));
     const awaitsOthers = this.#awaited.size > 0 && (!this.#isVouchedFor || this.#hasMoved);
     const isAdmitted = whyOut === undefined && !awaitsOwn && !awaitsOthers;
@@ -264,3 +300,8 @@ const toTarget = (member: Member): [string, Target] => [
   textOf(member.electionAddress),
   { server: member.id, addresses: addressesOf(member).map(({ electionAddress }) => electionAddress) },
 ];
+
+function addressIn(list: Ensemble, server: ServerId): string {
+  const member = list.member(server);
+  return member === undefined ? '' : textOf(member.electionAddress);
+}

@@ -1,5 +1,4 @@
-import { type ServerId, toHex } from 'zookeeper-protocol-ts';
-import type { Database } from '../../database.ts';
+import type { ServerId } from 'zookeeper-protocol-ts';
 import { isRollCall, type Notification, toRollCallAnswer } from '../../election/notification.ts';
 import {
   areStrangers,
@@ -8,26 +7,27 @@ import {
   type Introduction,
   newName,
   outranks,
-  replaces,
   type Standing,
 } from '../../identity.ts';
+import { isReconfigured } from '../../membership.ts';
 import type { Role } from '../../peer/contract.ts';
 import { log, type Millis, type Random } from '../../ports.ts';
 import type { QuorumPeer } from '../../quorum-peer.ts';
 import type { Identity, IdentityFile } from '../../storage/identity/identity-file.ts';
 import type { LinkId } from '../../zab/contract.ts';
-import type { CheckMessage, QuorumMessage } from '../../zab/messages.ts';
+import type { CheckMessage, LearnerInfo, QuorumMessage } from '../../zab/messages.ts';
 import { Admission, type AdmissionOptions } from './admission.ts';
+import { Examination, type ExaminationOptions } from './examination.ts';
 import { chooseId } from './id-choice.ts';
+import { OwnTree, type OwnTreeOptions } from './own-tree.ts';
 
-export interface HistoryGuardOptions extends Omit<AdmissionOptions, 'peer' | 'identity' | 'save' | 'introduce'> {
+type PartOptions = AdmissionOptions & OwnTreeOptions & ExaminationOptions;
+
+export interface HistoryGuardOptions
+  extends Omit<PartOptions, 'peer' | 'identity' | 'save' | 'introduce' | 'run' | 'tree' | 'askFollowers'> {
   readonly peer: QuorumPeer;
   readonly file: IdentityFile;
-  readonly history: { readonly database: Database };
   readonly random: Random;
-  /** False with `digest.enabled=false`. */
-  readonly comparesTrees: boolean;
-  readonly send: (link: LinkId, message: QuorumMessage) => void;
 }
 
 /** On a leader or an observer's master: a learner that understands checks. */
@@ -45,33 +45,33 @@ const STRANGERS_MAX = 64;
  *
  * - Members introduce themselves with the id of their ensemble. Votes and learners of another one are dropped.
  * - A leader sends a check before NEWLEADER, and then each tick with writes: its id, and its digest at its last transaction.
- * - A learner stores the id. If its own digest differs at that transaction, it leaves and returns for a snapshot.
+ * - A learner stores the id, and compares the digest (`own-tree.ts`). If they differ, a quorum decides (`examination.ts`).
  */
 export class HistoryGuard {
-  readonly admission: Admission;
-  differingTrees = 0;
+  readonly tree: OwnTree;
+  readonly #admission: Admission;
+  readonly #examination: Examination;
   readonly #options: HistoryGuardOptions;
   readonly #run: string;
   #isClosed = false;
   readonly #learners = new Map<LinkId, Checked>();
   /** On a leader: the id that each follower has stored. */
   readonly #reports = new Map<ServerId, EnsembleId | undefined>();
-  /** On a learner: the check that waits for its transaction, and the last id that was reported. */
-  #leader: { expected?: CheckMessage | undefined; reported?: string; replacesOwn?: boolean } = {};
-  /** The whole history came from a leader, and no check has passed since. Such files are not worth keeping. */
-  #isUncheckedCopy = false;
-  #hasWarnedOfApache = false;
+  /** On a follower: the last id that it has reported. */
+  #leader: { reported?: string } = {};
   readonly #strangers = new Set<string>();
 
   constructor(options: HistoryGuardOptions) {
     this.#options = options;
     this.#run = newName(options.random);
-    this.admission = new Admission({
+    const shared = {
       ...options,
       identity: () => options.file.newest,
-      save: (changes) => this.#save(changes),
-      introduce: () => this.introduction,
-    });
+      save: (changes: Partial<Identity>) => this.#save(changes),
+    };
+    this.#admission = new Admission({ ...shared, introduce: () => this.introduction });
+    this.tree = new OwnTree({ ...shared, run: this.#run });
+    this.#examination = new Examination({ ...shared, tree: this.tree, askFollowers: () => this.#askFollowers() });
   }
 
   get introduction(): Introduction {
@@ -83,42 +83,59 @@ export class HistoryGuard {
     const { self, peer, file } = this.#options;
     const needsNobody = peer.membership.hasQuorum((voter) => voter === self) && !peer.abstains;
     if (peer.role === 'leader' || peer.role === 'follower') return 'serving';
-    if (needsNobody && !file.newest.differs && this.admission.whyOut === undefined) return 'serving';
-    return this.admission.hasServed ? 'served' : 'new';
+    if (needsNobody && !file.newest.differs && this.#admission.whyOut === undefined) return 'serving';
+    return this.#admission.hasServed ? 'served' : 'new';
   }
 
   /** Why this server must not serve its data, with the remedy. */
   get whyOut(): string | undefined {
-    const differs = `its tree differs from that of its last leader, and it waits for the snapshot of one. If none can be elected, see "zkserver recover"`;
-    return this.admission.whyOut ?? (this.needsSnapshot ? differs : undefined);
-  }
-
-  get needsSnapshot(): boolean {
-    return this.#options.file.newest.differs;
-  }
-
-  /** Whether a snapshot from the leader replaces files that may hold writes which nobody else has. */
-  get keepsFiles(): boolean {
-    return (this.needsSnapshot && !this.#isUncheckedCopy) || this.#leader.replacesOwn === true;
+    return this.#admission.whyOut ?? this.tree.whyOut;
   }
 
   start(): void {
-    if (this.needsSnapshot) this.#options.runLog.warn(`this server stays out: ${this.whyOut}`);
-    this.admission.begin();
+    const { peer, file, random, runLog, onFailure, onDeadline } = this.#options;
+    if (this.tree.whyOut !== undefined) runLog.warn(`this server stays out: ${this.whyOut}`);
+    const { committed, proposed } = peer.membership;
+    const hasLeft = file.newest.isShared === true && !this.#hasOthers && !isReconfigured(proposed ?? committed);
+    if (!hasLeft) return this.#admission.begin();
+    // Its own epoch would already win the next election of those that it has left.
+    file.secede(random, (error) => {
+      if (this.#isClosed) return;
+      if (error !== null) return onFailure(error);
+      this.#admission.begin();
+      onDeadline();
+    });
+  }
+
+  get #hasOthers(): boolean {
+    return [...this.#options.peer.membership.committed.members].some(({ id }) => id !== this.#options.self);
+  }
+
+  nextDeadline(): Millis {
+    return Math.min(this.#admission.nextDeadline(), this.#examination.nextDeadline());
+  }
+
+  wake(now: Millis): void {
+    this.#admission.wake(now);
+    this.#examination.decide();
   }
 
   close(): void {
     this.#isClosed = true;
-    this.admission.close();
+    this.#admission.close();
   }
 
   onRoleChanged(role: Role | undefined): void {
     if (role === undefined) {
       this.#reports.clear();
       this.#leader = {};
+      this.tree.onRoleEnded();
+      this.#examination.onRoleEnded();
       return;
     }
-    this.admission.onServing();
+    this.#admission.onServing();
+    this.tree.onServing();
+    this.#examination.decide();
     this.#chooseId();
   }
 
@@ -129,7 +146,7 @@ export class HistoryGuard {
     const isStranger = this.#isStranger(other);
     if (!isRollCall(notification)) return !isStranger;
     // It has started after this server's own roll call, and will lead without an election.
-    if (isStranger && other?.standing === 'serving') this.admission.begin();
+    if (isStranger && other?.standing === 'serving') this.#admission.begin();
     const answer = toRollCallAnswer(peer.epochs.current, peer.membership.committed.text);
     return { ...answer, introduction: this.introduction };
   }
@@ -139,12 +156,18 @@ export class HistoryGuard {
     if (other === undefined) return undefined;
     if (this.#isStranger(other)) return 'it belongs to another ensemble';
     if (kind === 'learnerInfo') this.#learners.set(link, { server: other.server });
-    else this.#leader = { replacesOwn: replaces(other.ensemble, this.#options.file.newest.id) };
+    else this.tree.onLeader(link, other);
     return undefined;
   }
 
   onLinkClosed(link: LinkId): void {
     this.#learners.delete(link);
+    this.#examination.onLinkClosed(link);
+  }
+
+  examine(link: LinkId, info: LearnerInfo): void {
+    // The link may have closed since the follower spoke.
+    if (this.#learners.has(link)) this.#examination.examine(link, info);
   }
 
   /** Sends the check that is due before `message`. @returns what to send in its place */
@@ -152,10 +175,13 @@ export class HistoryGuard {
     switch (message.kind) {
       case 'learnerInfo':
       case 'leaderInfo':
-        return { ...message, introduction: this.introduction };
+        return { ...message, introduction: { ...this.introduction, tree: this.tree.claim } };
       case 'newLeader':
-      case 'ping':
         this.#sendCheck(link);
+        return message;
+      case 'ping':
+        // Before NEWLEADER, the learner's history is not the leader's yet.
+        if (this.#learners.get(link)?.last !== undefined) this.#sendCheck(link);
         return message;
       default:
         return message;
@@ -166,49 +192,16 @@ export class HistoryGuard {
   onCheck(link: LinkId, check: CheckMessage): void {
     const learner = this.#learners.get(link);
     if (learner === undefined) return this.#onLeaderCheck(link, check);
+    if (check.verdict === 'agreed') return this.#examination.onAgreed(learner.server, check);
     this.#reports.set(learner.server, check.ensemble);
     this.#chooseId();
   }
 
-  /** Compares the trees, if the database has just reached the transaction of a check. */
-  onDelivered(): void {
-    this.#warnOfApacheDigests();
-    const { expected } = this.#leader;
-    if (expected === undefined) return;
-    const { history, runLog, step } = this.#options;
-    const { lastZxid, digest } = history.database;
-    if (lastZxid >= expected.zxid) this.#leader.expected = undefined;
-    if (lastZxid !== expected.zxid) return;
-    if (digest === expected.digest) {
-      this.#isUncheckedCopy = false;
-      return;
-    }
-    const digests = `its digest at zxid ${toHex(lastZxid)} is ${toHex(digest)}, and the leader's is ${toHex(expected.digest)}`;
-    runLog.error(`this server has another history than its leader, and asks for a snapshot: ${digests}`);
-    this.differingTrees++;
-    this.#save({ differs: true });
-    step({ kind: 'treeDiffers' });
-  }
-
-  /** Apache's leader has a digest in each transaction, but can't be asked for a snapshot. */
-  #warnOfApacheDigests(): void {
-    const { history, runLog } = this.#options;
-    if (this.#hasWarnedOfApache || history.database.digestMismatches === 0) return;
-    this.#hasWarnedOfApache = true;
-    const remedy = 'If the other members agree with it, stop this server, empty its data folders, and start it';
-    runLog.error(`this server's tree differs from that of Apache ZooKeeper's leader. ${remedy}`);
-  }
-
-  onSnapshotInstalled(): void {
-    this.#isUncheckedCopy = true;
-    this.#save({ differs: false });
-  }
-
   #onLeaderCheck(link: LinkId, check: CheckMessage): void {
-    const { file, comparesTrees, peer, send } = this.#options;
+    const { file, peer, send } = this.#options;
     const leader = this.#leader;
-    if (comparesTrees) leader.expected ??= check;
-    this.onDelivered();
+    this.tree.onCheck(check);
+    if (check.verdict !== undefined) return;
     // The leader had no id when this server joined it, and has taken that of another follower.
     const isTaken = outranks(check.ensemble, file.newest.id) || areStrangers(check.ensemble, file.newest.id);
     this.#save(isTaken ? { id: check.ensemble } : {}, () => {
@@ -219,17 +212,34 @@ export class HistoryGuard {
     });
   }
 
-  /** A new id is sent at once, and a new digest after a tick. So an idle ensemble sends no checks. */
-  #sendCheck(link: LinkId): void {
+  get #check(): CheckMessage {
+    const { file, history } = this.#options;
+    return {
+      kind: 'check',
+      ensemble: file.newest.id,
+      zxid: history.database.lastZxid,
+      digest: history.database.digest,
+    };
+  }
+
+  /** A new id is sent at once, and a new digest after a pause. So an idle ensemble sends no checks. */
+  #sendCheck(link: LinkId, pauseMs = this.#options.timing.tickTimeMs): void {
     const learner = this.#learners.get(link);
     if (learner === undefined) return;
-    const { file, history, timing, now, send } = this.#options;
-    const [{ last }, { database }, ensemble] = [learner, history, file.newest.id];
-    const isKnown = last !== undefined && last.check.ensemble === ensemble;
-    if (isKnown && (now() < last.at + timing.tickTimeMs || last.check.zxid === database.lastZxid)) return;
-    const check: CheckMessage = { kind: 'check', ensemble, zxid: database.lastZxid, digest: database.digest };
+    const { file, now, send } = this.#options;
+    const { last } = learner;
+    const isKnown = last !== undefined && last.check.ensemble === file.newest.id;
+    if (isKnown && now() < last.at + pauseMs) return;
+    const check = this.#check;
+    if (isKnown && last.check.zxid === check.zxid && last.check.digest === check.digest) return;
     learner.last = { at: now(), check };
     send(link, check);
+  }
+
+  #askFollowers(): CheckMessage {
+    for (const { link, phase } of this.#options.peer.reign?.learners ?? [])
+      if (phase === 'serving') this.#sendCheck(link, 0);
+    return this.#check;
   }
 
   #chooseId(): void {
@@ -241,7 +251,7 @@ export class HistoryGuard {
     const id = chooseId({ own, stored, epoch: reign.epoch, membership, newName: () => newName(this.#options.random) });
     if (id === own) return;
     this.#save({ id }, () => this.#chooseId());
-    for (const { link, phase } of reign.learners) if (phase === 'serving') this.#sendCheck(link);
+    this.#askFollowers();
   }
 
   #isStranger(other: Introduction | undefined): boolean {
@@ -252,7 +262,7 @@ export class HistoryGuard {
     if (this.#strangers.size >= STRANGERS_MAX) this.#strangers.clear();
     this.#strangers.add(other.run);
     const what = `a server ${other.server} of ensemble ${other.ensemble?.value} is ignored, because this is ensemble ${own?.value}`;
-    const remedy = 'Correct its list of members, or empty the data folders of the members that have the wrong data';
+    const remedy = 'If it should be no member, correct its list. Otherwise the side without a quorum says what to do';
     log(runLog, 'warn', `${what}. ${remedy}`, { server: other.server });
     return true;
   }
@@ -261,6 +271,9 @@ export class HistoryGuard {
     const { file, runLog, onFailure } = this.#options;
     if (this.#isClosed) return;
     if (changes.id?.state === 'confirmed') runLog.info(`this is ensemble ${changes.id.value}`);
-    file.change(changes, (error) => (error === null ? saved?.() : onFailure(error)));
+    const isShared = (changes.id ?? file.newest.id) !== undefined && this.#admission.hasServed && this.#hasOthers;
+    file.change(isShared ? { ...changes, isShared } : changes, (error) =>
+      error === null ? saved?.() : onFailure(error),
+    );
   }
 }

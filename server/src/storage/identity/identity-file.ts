@@ -4,9 +4,10 @@
  *     id=<16 hex digits>,proposed|recovered|confirmed,<epoch>[,<replaced id>…]
  *     rivals=<election address>/<its id, if it has one>[,…]
  *     differs=true|false
+ *     [shared=true|false]
  */
-import { type EnsembleId, fieldsIn, formatId, parseId } from '../../identity.ts';
-import type { Disk, Done, RunLog } from '../../ports.ts';
+import { type EnsembleId, fieldsIn, formatId, newName, parseId } from '../../identity.ts';
+import type { Disk, Done, Random, RunLog } from '../../ports.ts';
 import { readText, replaceFile } from '../steps.ts';
 
 const IDENTITY_FILE_NAME = 'ensemble-id';
@@ -16,15 +17,19 @@ export interface Identity {
   readonly id: EnsembleId | undefined;
   /** The listed addresses at which this member has met another ensemble, with that one's id or ''. */
   readonly rivals: ReadonlyMap<string, string>;
-  /** The tree differs from that of a leader, and has not been replaced yet. */
+  /** The tree differs from that of a quorum, and has not been replaced yet. */
   readonly differs: boolean;
+  /** Whether other members have this id too. Version 0.2.0 did not note that. */
+  readonly isShared?: boolean | undefined;
 }
 
-const format = ({ id, rivals, differs }: Identity): string =>
-  `id=${formatId(id)}\nrivals=${[...rivals].map((rival) => rival.join('/'))}\ndiffers=${differs}\n`;
+const format = ({ id, rivals, differs, isShared }: Identity): string =>
+  `id=${formatId(id)}\nrivals=${[...rivals].map((rival) => rival.join('/'))}\ndiffers=${differs}\n` +
+  (isShared === undefined ? '' : `shared=${isShared}\n`);
 
 export class IdentityFile {
   readonly #disk: Disk;
+  readonly #runLog: RunLog;
   #newest: Identity;
   #durable: Identity;
   /** Callers of {@link change}. Not empty while a write is under way. */
@@ -33,6 +38,7 @@ export class IdentityFile {
   /** @throws Error if the file can't be read */
   constructor(disk: Disk, runLog: RunLog) {
     this.#disk = disk;
+    this.#runLog = runLog;
     const text = disk.list().includes(IDENTITY_FILE_NAME)
       ? readText(disk, IDENTITY_FILE_NAME, FILE_BYTES_MAX)
       : undefined;
@@ -42,7 +48,8 @@ export class IdentityFile {
       runLog.warn(`${disk.name}/${IDENTITY_FILE_NAME} is damaged: this server takes the id of its next leader`);
     const entries = [...(fields.get('rivals') ?? '').matchAll(/([^,]+)\/(\w*)/g)];
     const rivals = new Map(entries.map(([, address = '', value = '']) => [address, value]));
-    this.#newest = { id, rivals, differs: fields.get('differs') === 'true' };
+    const isShared = fields.has('shared') ? fields.get('shared') === 'true' : undefined;
+    this.#newest = { id, rivals, differs: fields.get('differs') === 'true', isShared };
     this.#durable = this.#newest;
   }
 
@@ -58,6 +65,17 @@ export class IdentityFile {
   change(changes: Partial<Identity>, done: Done): void {
     this.#newest = { ...this.#newest, ...changes };
     if (this.#waiting.push(done) === 1) this.#write();
+  }
+
+  /** Gives a member's folder an id of its own, before it writes what the other members will never have. */
+  secede(random: Pick<Random, 'bytes'>, done: Done): void {
+    const { id: former, isShared = true } = this.#newest;
+    if (former === undefined || !isShared) return done(null);
+    const id: EnsembleId = { value: newName(random), state: 'confirmed', epoch: former.epoch, replaces: [] };
+    this.#runLog.warn(
+      `this server runs alone on the folder of a member of ensemble ${former.value}. It is now ensemble ${id.value}, which the other members ignore`,
+    );
+    this.change({ id, isShared: false }, done);
   }
 
   /** Waits for a write that is under way. */

@@ -16,6 +16,8 @@ export interface Budget {
   readonly isShort: boolean;
   /** A server can't be sure to get as far as its next snapshot. */
   readonly isTight: boolean;
+  /** Freeing less changes next to nothing, and is no reason to keep fewer snapshots than the operator has asked for. */
+  readonly gainBytesMin: number;
 }
 
 export interface Needs {
@@ -29,6 +31,11 @@ export interface Needs {
 
 const MARGIN_BYTES_MAX = 64 * 1024 * 1024;
 const FILE_BYTES_MIN = 4096;
+const USEFUL_BYTES = 1024 * 1024;
+
+/** A quarter of what is free, and at least a mebibyte, or a 64th of a tiny volume. */
+const gainBytesMinOf = ({ totalBytes, freeBytes }: Space): number =>
+  Math.max(freeBytes / 4, Math.min(totalBytes / 64, USEFUL_BYTES));
 
 /** Whether little is left of a volume: less than a sixteenth, and less than 64 MiB. */
 export const isFull = ({ totalBytes, freeBytes }: Space): boolean =>
@@ -47,6 +54,7 @@ export function budgetOf({ ofLog, ofSnapshots, snapshotBytes, writtenBytes }: Ne
     // With less room for the log than half a snapshot, the disk would write hardly anything but snapshots.
     isShort: isTight || (isOneVolume && isFull(less(left, snapshotBytes / 2))),
     isTight,
+    gainBytesMin: Math.min(gainBytesMinOf(ofLog), gainBytesMinOf(left)),
   };
 }
 

@@ -10,7 +10,7 @@ const MIB = 2 ** 20;
 const FILES = ['log.1', 'log.11', 'log.21', 'log.31', 'snapshot.15', 'snapshot.25', 'snapshot.35'];
 
 /** A volume of 160 MiB, which is short of room below 10 MiB. Each removed file frees 1 MiB. */
-function roomWith(freeBytes: number, { learnerAt = undefined, fails = '' } = {}) {
+function roomWith(freeBytes: number, { learnerAt = undefined, fails = '', fileBytes = MIB } = {}) {
   const lines: string[] = [];
   const log = (line: string) => void lines.push(line);
   const runLog = { info: () => undefined, warn: log, error: log };
@@ -20,9 +20,9 @@ function roomWith(freeBytes: number, { learnerAt = undefined, fails = '' } = {})
   });
   const space = (): Space => {
     if (fails === 'space') throw new Error('ENOSYS');
-    return { totalBytes: 160 * MIB, freeBytes: freeBytes + (FILES.length - disk.list().length) * MIB };
+    return { totalBytes: 160 * MIB, freeBytes: freeBytes + (FILES.length - disk.list().length) * fileBytes };
   };
-  const disks = { logDisk: Object.assign(disk, { space }), snapshotDisk: disk };
+  const disks = { logDisk: Object.assign(disk, { space, usedBy: () => fileBytes }), snapshotDisk: disk };
   const database = new Database({ lastZxid: toZxid(0x35n) });
   const snapshots = new Snapshots({
     ...{ ...WRITER_DEFAULTS, ...disks, runLog, retained: 3, recoveredFrom: database.lastZxid },
@@ -44,6 +44,11 @@ test.each([
   [3, ['log.31', 'snapshot.35']],
 ])('with %d MiB free, only as much goes as is needed, and the write does not wait', (mebibytes, left) => {
   expect(roomWith(mebibytes * MIB)).toMatchObject({ waited: false, left });
+});
+
+test.each([0, 3])('with %d MiB free, files that take next to nothing stay, and the log says so', (mebibytes) => {
+  const { left, lines } = roomWith(mebibytes * MIB, { fileBytes: 70_000 });
+  expect([left, lines]).toEqual([FILES, [expect.stringContaining('see what else fills the volume')]]);
 });
 
 test('logs that a learner is being sent stay while the write fits', () => {

@@ -10,6 +10,7 @@ import type { Snapshots } from '../snapshots.ts';
 import { planned, type Step } from '../steps.ts';
 import type { LogRoom } from '../txn-log.ts';
 import { type Budget, budgetOf } from './budget.ts';
+import { gainBytesOf } from './gain.ts';
 
 export interface RoomOptions extends Folders {
   readonly database: Database;
@@ -32,7 +33,8 @@ const PURGE_PAUSE_MS: Millis = 10_000;
  *
  * 1. It takes a snapshot whenever the log has used up a part of the room, so that a purge has something to remove.
  * 2. On a half-full volume, it purges after each snapshot.
- * 3. When room is short, it purges more than `snapRetainCount` allows, one snapshot at a time, down to the newest.
+ * 3. When room is short, it purges more than `snapRetainCount` allows, one snapshot at a time, down to the newest. It
+ *    doesn't if its files are next to nothing: another program has then filled the volume.
  * 4. When a write would take the room of the next snapshot, the write waits for that work. Logs go even if a learner is
  *    being sent them. The learner starts again.
  *
@@ -106,6 +108,7 @@ export class Room implements LogRoom {
     const budget = this.#measure();
     if (budget === undefined || !budget.isTight) return done(null);
     if (this.#purge(budget) || snapshots.isBusy) return snapshots.whenIdle(() => this.reclaim(note, done));
+    if (!this.#isWorthFreeing(budget)) return done(null);
     const finish = (): void => planned(() => this.#removeCovered(note), done);
     if (snapshots.newest === database.lastZxid) finish();
     else if (budget.fitsSnapshot) snapshots.take(database, (error) => (error === null ? finish() : done(null)));
@@ -135,7 +138,8 @@ export class Room implements LogRoom {
   }
 
   /** Steps 2 and 3. @returns whether it has begun a purge */
-  #purge({ isHalfFull, isShort }: Budget, { despiteLearners = false } = {}): boolean {
+  #purge(budget: Budget, { despiteLearners = false } = {}): boolean {
+    const { isHalfFull, isShort } = budget;
     const { snapshots, clock, snapshotDisk } = this.#options;
     if (snapshots.isPurging || clock.now() < this.#purgesFrom) return false;
     if (!isShort && !despiteLearners && (!isHalfFull || this.#purgedFor === snapshots.newest)) return false;
@@ -145,12 +149,30 @@ export class Room implements LogRoom {
       else this.#purgesFrom = clock.now() + PURGE_PAUSE_MS;
     };
     if (snapshots.purge({ done })) return true;
-    if (!isShort && !despiteLearners) return false;
+    if ((!isShort && !despiteLearners) || !this.#isWorthFreeing(budget)) return false;
     if (snapshots.purge({ done, isUrgent: true })) {
       this.#warnOnce(`${snapshotDisk.name}: room is short, so fewer snapshots are kept than snapRetainCount asks for`);
       return true;
     }
     return despiteLearners && snapshots.purge({ done, isUrgent: true, despiteLearners });
+  }
+
+  /** Whether room is tight, and the files that one snapshot could replace take enough of it to matter. */
+  get isReclaimable(): boolean {
+    const budget = this.#measure();
+    return budget?.isTight === true && this.#isWorthFreeing(budget);
+  }
+
+  #isWorthFreeing({ gainBytesMin }: Budget): boolean {
+    try {
+      if (gainBytesOf(this.#options) >= gainBytesMin) return true;
+      this.#warnOnce(
+        `${this.#options.snapshotDisk.name}: room is short, and purges would free next to nothing: see what else fills the volume`,
+      );
+    } catch (error) {
+      this.#warnOnce(`the size of the files is unknown, so no snapshot is given up: ${toError(error).message}`);
+    }
+    return false;
   }
 
   /** Step 1. */
