@@ -39,8 +39,8 @@ export class Member {
     return this.#process?.pid ?? 0;
   }
 
-  start(): void {
-    this.#process = launch(this.#make, this.#zooCfg, { heapMax: '1g' });
+  start({ diskCanHang = false } = {}): void {
+    this.#process = launch(this.#make, this.#zooCfg, { heapMax: '1g', diskCanHang });
   }
 
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
@@ -58,6 +58,11 @@ export class Member {
 
   thaw(): void {
     this.#process?.kill('SIGCONT');
+  }
+
+  /** Lets its disk hang, or work again. It must be ours, and started with `diskCanHang`. */
+  switchDisk(): void {
+    this.#process?.kill('SIGUSR2');
   }
 
   /** The mode that `srvr` reports; undefined while the server is not serving. */
@@ -88,7 +93,7 @@ export class MeasuredEnsemble implements AsyncDisposable {
   }
 
   /** @returns when all of them serve */
-  static async start(make: Make, { tickTimeMs = 2000, size = 3 } = {}): Promise<MeasuredEnsemble> {
+  static async start(make: Make, { tickTimeMs = 2000, size = 3, diskCanHang = false } = {}): Promise<MeasuredEnsemble> {
     const ids = Array.from({ length: size }, (_, i) => i + 1);
     const folder = await mkdtemp(join(tmpdir(), 'bench-ensemble-'));
     const ports = await freePorts(ids.length * 3);
@@ -106,7 +111,7 @@ export class MeasuredEnsemble implements AsyncDisposable {
       await writeFile(join(folder, `zoo-${id}.cfg`), `${[...settings, ...lines].join('\n')}\n`);
     }
     const ensemble = new MeasuredEnsemble(make, folder, members);
-    for (const member of members) member.start();
+    for (const member of members) member.start({ diskCanHang });
     try {
       await ensemble.untilServing();
     } catch (error) {

@@ -49,8 +49,9 @@ process.on('exit', () => {
 });
 
 /** Runs a server on its zoo.cfg. It ends with this process at the latest. */
-export function launch(make: Make, zooCfg: string, { heapMax = '2g' } = {}): ChildProcess {
-  return killAtExit(spawnServer(make, zooCfg, heapMax));
+export function launch(make: Make, zooCfg: string, { heapMax = '2g', diskCanHang = false } = {}): ChildProcess {
+  const nodeFlags = diskCanHang ? ['--import', new URL('hanging-disk.js', import.meta.url).href] : [];
+  return killAtExit(spawnServer(make, zooCfg, heapMax, nodeFlags));
 }
 
 /** Kills a child when this process exits, even if the child is frozen. */
@@ -69,9 +70,9 @@ export async function untilIdle(): Promise<void> {
   }
 }
 
-const spawnServer = (make: Make, zooCfg: string, heapMax: string): ChildProcess =>
+const spawnServer = (make: Make, zooCfg: string, heapMax: string, nodeFlags: readonly string[]): ChildProcess =>
   make !== 'Apache ZooKeeper'
-    ? spawn(process.execPath, [make === 'ours' ? command : baselineCommand, 'start-foreground', zooCfg], {
+    ? spawn(process.execPath, [...nodeFlags, make === 'ours' ? command : baselineCommand, 'start-foreground', zooCfg], {
         stdio: 'ignore',
       })
     : spawn(

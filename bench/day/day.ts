@@ -58,6 +58,7 @@ async function measureOutages(names: EventName[], systems: SystemName[], options
   for (let run = 1; run <= options.runs; run++) {
     for (const { name, event, system, trials } of results) {
       if (system === 'redis' && event.redis.kind === 'none') continue;
+      if (event.hangsDisk && options.make !== 'ours') continue;
       console.error(`run ${run} of ${options.runs}: ${name}, ${system}`);
       const trial = await runTrial(event, system, options);
       if (options.verbose) for (const line of trial.story) console.error(`  ${line}`);

@@ -1,10 +1,12 @@
 /** What happens on an ordinary day, and what it may cost. No event may cost a leadership, a lock or a job. */
+import assert from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../measured-ensemble.ts';
 import type { Remark } from './system.ts';
 import { POLL_MS } from './until.ts';
 
-export type Server = Pick<Member, 'host' | 'start' | 'untilServing' | 'kill' | 'freeze' | 'thaw'>;
+export type Server = Pick<Member, 'host' | 'start' | 'untilServing' | 'kill' | 'freeze' | 'thaw'> &
+  Partial<Pick<Member, 'switchDisk'>>;
 
 /** What an event acts on. */
 export interface Scene {
@@ -29,6 +31,8 @@ export interface DayEvent {
   readonly pauseMsMax: number;
   /** Whether to measure how soon the target follows a new leader, from the end of `act`. */
   readonly measuresRejoin?: true;
+  /** Only our servers can be started so. */
+  readonly hangsDisk?: true;
   /** Redis runs as one server, without replicas. */
   readonly redis:
     | { readonly kind: 'same'; readonly act: Act }
@@ -67,7 +71,24 @@ const freeze: Act = async ({ target, leaseMs, remark }) => {
   remark(`${target.host} is thawed`);
 };
 
-export const EVENT_NAMES = ['calm', 'restart', 'kill', 'drop', 'away', 'freeze-follower', 'freeze-leader'] as const;
+const hangDisk: Act = async ({ target, leaseMs, remark }) => {
+  assert(target.switchDisk !== undefined);
+  target.switchDisk();
+  await sleep(1.5 * leaseMs);
+  target.switchDisk();
+  remark(`the disk of ${target.host} works again`);
+};
+
+export const EVENT_NAMES = [
+  'calm',
+  'restart',
+  'kill',
+  'drop',
+  'away',
+  'freeze-follower',
+  'freeze-leader',
+  'hung-disk',
+] as const;
 export type EventName = (typeof EVENT_NAMES)[number];
 
 export const EVENTS: Record<EventName, DayEvent> = {
@@ -128,5 +149,14 @@ export const EVENTS: Record<EventName, DayEvent> = {
       act: freeze,
       note: 'its only server freezes, so nothing can take over; Sentinel is not measured',
     },
+  },
+  'hung-disk': {
+    title: "leader server's disk hangs",
+    target: 'leader',
+    act: hangDisk,
+    hangsDisk: true,
+    pauseMsMax: 1_000,
+    measuresRejoin: true,
+    redis: { kind: 'none', note: 'no counterpart, because it has no second disk' },
   },
 };

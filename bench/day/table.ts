@@ -83,7 +83,8 @@ function notesOf({ event, system, trials }: Result): string[] {
   const notes = [];
   if (system === 'redis' && event.redis.kind !== 'same') notes.push(event.redis.note);
   const rejoinsMs = trials.flatMap(({ rejoinMs }) => rejoinMs ?? []);
-  if (rejoinsMs.length > 0) notes.push(`seconds from the thaw until the server follows: ${toSeconds(rejoinsMs)}`);
+  if (rejoinsMs.length > 0)
+    notes.push(`seconds from the end of the event until the server follows: ${toSeconds(rejoinsMs)}`);
   const failures = trials.filter(({ hasRecovered }) => !hasRecovered).length;
   if (failures > 0) notes.push(`the service did not recover in ${failures} of ${trials.length} runs`);
   return notes.map((note) => `- ${event.title}, ${system === 'redis' ? 'Redis' : SYSTEM_TITLES[system]}: ${note}.`);

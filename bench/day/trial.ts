@@ -55,7 +55,8 @@ async function tryTrial(event: DayEvent, system: SystemName, { make, tailMs }: O
     await redis.untilServing();
     return await measure({ system, servers: [redis], target: redis, act: event.redis.act }, tailMs);
   }
-  await using ensemble = await MeasuredEnsemble.start(make, { size: event.target === 'standalone' ? 1 : 3 });
+  const size = event.target === 'standalone' ? 1 : 3;
+  await using ensemble = await MeasuredEnsemble.start(make, { size, diskCanHang: event.hangsDisk ?? false });
   const servers = ensemble.members;
   const modes = await Promise.all(servers.map((server) => server.mode()));
   const target = servers[modes.indexOf(event.target)] ?? assert.fail(`no server is ${event.target}: ${modes}`);
