@@ -156,6 +156,39 @@ it.each([
   expect(fs.readdirSync(files)).toEqual(expect.arrayContaining(['log.1', 'snapshot.0']));
 });
 
+it('without a spare folder, a start and cleanup keep every file, and their advice frees the volume', async () => {
+  await fill();
+  const [named, log] = [spare, fs.readFileSync(join(files, 'log.1'))];
+  spare = '';
+  expect(cleanup()).toMatch(/^1 .*so they stay. Set ZOO_SPARE_DIR/s);
+  await (await start(PURGES)).end('SIGTERM');
+  expect(output()).toContain('so they stay. Set ZOO_SPARE_DIR');
+  // Recovery cuts off the write that found no room.
+  const intact = VOLUME_BYTES - MIB;
+  expect(fs.readFileSync(join(files, 'log.1')).compare(log, 0, intact, 0, intact)).toBe(0);
+  spare = named;
+  await start(PURGES);
+  await expectAllWrites();
+  expectFreed();
+});
+
+it('small snapshots and padded logs stay if another program has filled the volume', async () => {
+  for (const path of ['/0', '/1', '/2']) {
+    const server = await start(PURGES);
+    await using client = await connect(`127.0.0.1:${port}`);
+    await client.create(path);
+    await client.close();
+    await server.end('SIGTERM');
+  }
+  const before = fs.readdirSync(files).filter((name) => /^(snapshot|log)\./.test(name));
+  fs.writeFileSync(join(files, '../other'), Buffer.alloc(freeBytes() - MIB));
+  expect(cleanup()).toMatch(/^0 .*see what else fills the volume/s);
+  expect(fs.readdirSync(files)).toEqual(expect.arrayContaining(before));
+  await start(PURGES);
+  await expectAllWrites();
+  expect(fs.readdirSync(files).filter((name) => name.startsWith('snapshot.')).length).toBeGreaterThanOrEqual(3);
+});
+
 it('after a crash has left the snapshot in the spare folder, a start fetches it, and refuses to do without', async () => {
   await fill();
   cleanup();

@@ -1,17 +1,18 @@
 // @module-tag long
 /** `zkserver` as a container runs it: with variables and flags, and under probes. Runs what `npm run build` made. */
+
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect as connectClient } from 'zookeeper-client-ts';
-import { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { ZooKeeperServer } from 'zookeeper-server-ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
+import { protection } from './protection.fixture.ts';
 
 const command = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
 const host = '127.0.0.1';
@@ -73,22 +74,6 @@ it('a taken port of an optional AdminServer only causes a warning', async () => 
   expect(warnings).toContainEqual(expect.stringContaining('goes on without it'));
 });
 
-/** Settings and flags that protect all ports with TLS and SASL. */
-function protection(): { extra: string[]; JVMFLAGS: string } {
-  const own = new CertificateAuthority().issue({ subject: 'CN=zk', hosts: ['localhost', host] });
-  const folder = newFolder();
-  const module = 'org.apache.zookeeper.server.auth.DigestLoginModule required';
-  const jaas = `QuorumServer { ${module} user_a="b"; }; QuorumLearner { ${module} username="a" password="b"; };`;
-  for (const [name, text] of Object.entries({ 'own.pem': own.key + own.cert, 'ca.pem': own.ca, jaas }))
-    writeFileSync(join(folder, name), text);
-  const stores = ['ssl', 'ssl.quorum'].flatMap((family) => [
-    `${family}.keyStore.location=${join(folder, 'own.pem')}`,
-    `${family}.trustStore.location=${join(folder, 'ca.pem')}`,
-  ]);
-  const sasl = ['enableSasl', 'learnerRequireSasl', 'serverRequireSasl'].map((name) => `quorum.auth.${name}=true`);
-  return { extra: [...stores, ...sasl], JVMFLAGS: `-Djava.security.auth.login.config=${join(folder, 'jaas')}` };
-}
-
 it.each(['no protection', 'SASL', 'TLS'])(
   'variables make an ensemble with %s, and probes add nothing to its log',
   async (kind) => {
@@ -97,7 +82,7 @@ it.each(['no protection', 'SASL', 'TLS'])(
     const ZOO_SERVERS = ports
       .map(([client, quorum, election], at) => `server.${at + 1}=${host}:${quorum}:${election};${host}:${client}`)
       .join(' ');
-    const { extra, JVMFLAGS } = kind === 'no protection' ? { extra: [], JVMFLAGS: '' } : protection();
+    const { extra, JVMFLAGS } = kind === 'no protection' ? { extra: [], JVMFLAGS: '' } : protection(newFolder());
     const members = ports.map(([client, , , admin], at) => {
       const tls =
         kind === 'TLS' ? ['sslQuorum=true', `secureClientPort=${client}`, `secureClientPortAddress=${host}`] : [];
@@ -121,7 +106,10 @@ it.each(['no protection', 'SASL', 'TLS'])(
       expect(started).toEqual(success('STARTED'));
     const logs = () => members.map(({ log }) => log());
     await expect
-      .poll(() => logs().every((log) => log.includes("from the ensemble's secret")), { timeout: 20_000 })
+      .poll(
+        () => logs().every((log) => log.includes("from the ensemble's secret") && log.includes('this is ensemble')),
+        { timeout: 20_000 },
+      )
       .toBe(true);
 
     const before = logs();
