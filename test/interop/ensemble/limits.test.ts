@@ -40,7 +40,8 @@ describe.skipIf(missing !== undefined)('members of Apache ZooKeeper', () => {
 
     await client.create('/large', { data: Buffer.alloc(1_048_000) });
 
-    await using many = await connect(one.connectString, { authorization: IDENTITIES });
+    // With its usual limit, the client would refuse the largest ones before the leader sees them.
+    await using many = await connect(one.connectString, { authorization: IDENTITIES, frameBytesMax: 16 * 2 ** 20 });
     const createAll = (count: number): Promise<unknown> =>
       many.transaction(
         Array.from({ length: count }, (_, i) => many.op.create(`/of-many-${count}-${i}`, { acl: CREATOR_ALL_ACL })),
