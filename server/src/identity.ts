@@ -59,6 +59,17 @@ export const HOW_TO_REJOIN =
 /** A random name for an ensemble or a run. */
 export const newName = (random: Pick<Random, 'bytes'>): string => Buffer.from(random.bytes(8)).toString('hex');
 
+/** A recovery keeps the first half of the name. So the former members know their successor, in a format that 0.2.0 reads. */
+const KEPT_DIGITS = 8;
+
+export const successorName = (former: EnsembleId | undefined, random: Pick<Random, 'bytes'>): string =>
+  (former?.value.slice(0, KEPT_DIGITS) ?? '').padEnd(2 * KEPT_DIGITS, newName(random));
+
+export function succeeds(later: EnsembleId | undefined, former: EnsembleId | undefined): boolean {
+  if (later === undefined || former === undefined || later.value === former.value) return false;
+  return later.epoch > former.epoch && later.value.startsWith(former.value.slice(0, KEPT_DIGITS));
+}
+
 export const isFirm = (id: EnsembleId | undefined): boolean => id !== undefined && id.state !== 'proposed';
 
 export const replaces = (later: EnsembleId | undefined, former: EnsembleId | undefined): boolean =>

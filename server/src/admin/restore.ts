@@ -2,7 +2,7 @@ import { type Epoch, epochOf, makeZxid, toHex, toZxid, ZERO_ZXID, type Zxid } fr
 import type { ServerConfig } from '../config/config.ts';
 import { Database } from '../database.ts';
 import type { Ensemble } from '../ensemble.ts';
-import { type EnsembleId, newName } from '../identity.ts';
+import { type EnsembleId, successorName } from '../identity.ts';
 import type { Disk, Done, Random, RunLog } from '../ports.ts';
 import { type EpochFile, readableEpochs, saveEpoch } from '../storage/epoch-files.ts';
 import { type Folders, remove, removeHistory, setAside } from '../storage/history-change.ts';
@@ -105,7 +105,7 @@ export function installBackup({ tree }: Backup, options: RestoreOptions, done: D
   const identity = new IdentityFile(snapshotDisk, runLog);
   const old = former === 'replace' ? identity.newest.id : undefined;
   const replaces = old === undefined ? [] : [old.value, ...old.replaces].slice(0, REPLACED_IDS_MAX);
-  const id: EnsembleId = { value: newName(random), state: 'recovered', epoch, replaces };
+  const id: EnsembleId = { value: successorName(identity.newest.id, random), state: 'recovered', epoch, replaces };
   // A standalone server that was a member may become one again.
   const [accepted] = readableEpochs(snapshotDisk);
   const ofMember = (...steps: Step[]): Step[] => (members === undefined && accepted === undefined ? [] : steps);

@@ -285,6 +285,13 @@ it.each(DELETIONS.map((each) => [each.name, each] as const))(
   },
 );
 
+it('zkserver recover takes members with different ids for no quorum', async () => {
+  const { hurt, others } = await prepare([]);
+  for (const server of others) await serveAlone(server);
+  for (const server of others) await server.start();
+  expect(await zkserver('recover', hurt.zooCfg)).toMatch(/^0 /);
+});
+
 it('the server has no such advice or command that is not on the list', () => {
   const advises =
     /HOW_TO_REJOIN|"zkserver (recover|cleanup)|use --force|\b(empty|delete|remove|move(?! them into)) (the|its|their|them|all)\b[^'"`\n]*(folder|files|need)/i;

@@ -214,6 +214,18 @@ describe("a member's folder that is served alone", () => {
     expect(ids).toEqual([idOf(site, 's2'), expect.not.stringContaining(idOf(site, 's2')), ids[1]]);
   });
 
+  it('gets one as an ensemble of one, also if 0.2.0 has written the file', async () => {
+    const site = await new Installation().install();
+    const file = Buffer.from(`id=${idOf(site, 's1')}\nrivals=\ndiffers=false\n`);
+    const ids = [];
+    for (const volume of [new Map([...site.volume('s1'), ['ensemble-id', file]]), undefined]) {
+      site.start('s1', volume, { alone: 'as an ensemble of one' });
+      await site.ticks(2);
+      ids.push(idOf(site, 's1'));
+    }
+    expect(ids).toEqual([expect.not.stringContaining(idOf(site, 's2')), ids[0]]);
+  });
+
   it('keeps no quorum out while it serves at a listed address', async () => {
     const site = await new Installation().install();
     for (const name of ALL) site.stop(name);
@@ -303,6 +315,17 @@ describe('a recovered member', () => {
       idOf(site, 's1'),
       expect.stringContaining('another ensemble'),
     ]);
+  });
+
+  it('keeps out the quorum that was taken for lost, while it serves', async () => {
+    const site = await new Installation().install();
+    for (const name of ['s2', 's3']) site.stop(name);
+    await recover(site, 's1', { former: 'setAside', epoch: 100 });
+    const listed = ['s1', 'x2', 'x3'];
+    for (const name of ['s1', 'x2']) site.start(name, undefined, { listed });
+    await site.untilServing(['s1', 'x2']);
+    await undisturbed(site, ['s1', 'x2'], () => ['s2', 's3'].map((name) => site.start(name)));
+    expect(site.serving).toEqual(['s1', 'x2']);
   });
 
   it('does not replace a history that has gone on without it', async () => {

@@ -117,6 +117,7 @@ async function otherHistory(run: Hardship) {
   site.start(victim, undefined, { alone });
   await site.ticks(3);
   await site.write(others[0], run.pick([1, 4]));
+  if (run.pick([true, false])) for (const name of others) site.start(name);
   await site.use(victim, (client) =>
     Promise.all(Array.from({ length: run.pick([1, 4, 30]) }, (_, n) => client.create(`/wrong-${n}`))),
   );
@@ -175,4 +176,17 @@ describe.each([
       failure = await live(seed, program).then(() => '', String);
     expect(failure).toMatch(formerly);
   });
+});
+
+it('one slow sync long ago does not delay the failover of an idle ensemble', async () => {
+  const run = new Hardship(1);
+  const site = await run.site.install();
+  await site.write(run.leader);
+  // The end of that session is the last write.
+  for (const name of site.listed) run.slowDisk(name, 1);
+  await site.ticks(30);
+  for (const name of site.listed) run.slowDisk(name);
+  run.stall(run.leader, 20);
+  await site.ticks(3.5);
+  expect(run.reigns).toBe(2);
 });

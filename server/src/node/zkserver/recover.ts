@@ -129,6 +129,7 @@ async function requireNoQuorum(source: ConfigSource, members: Ensemble): Promise
   if (member === undefined) return;
   throw new ToolError(
     `server ${member.id} at ${textOf(member.electionAddress)} has a quorum, so nothing is changed. ` +
+      'A recovery needs all members stopped, and discards what only the others have.\n' +
       `One member needs no recovery: ${HOW_TO_REJOIN}`,
   );
 }

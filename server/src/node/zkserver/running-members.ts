@@ -37,14 +37,17 @@ export async function workingMember(config: ServerConfig, next: Ensemble, runLog
   const answers = (await ask(asked, config, runLog)).filter(({ member, answer }) =>
     [member, ...(parseEnsemble(answer.configuration)?.members ?? [])].some((each) => taken.has(addressOf(each))),
   );
-  // A quorum with data that is between two leaders will serve in a moment.
-  const withData = answers.filter(({ answer }) => answer.peerEpoch > 0).map(({ member }) => member);
-  if (withData.length > 0 && lists.some((list) => list.hasQuorum((voter) => withData.some(({ id }) => id === voter))))
-    return withData[0];
-  return answers.find(({ answer }) => serves(answer))?.member;
+  // A quorum with data of one ensemble is between two leaders, and will serve in a moment.
+  const hasQuorum = (one: Notification): boolean => {
+    const kin = answers.filter(({ answer }) => answer.peerEpoch > 0 && idOf(answer) === idOf(one));
+    return lists.some((list) => list.hasQuorum((voter) => kin.some(({ member }) => member.id === voter)));
+  };
+  return answers.find(({ answer }) => serves(answer) || hasQuorum(answer))?.member;
 }
 
 const addressOf = ({ electionAddress }: Member): string => textOf(electionAddress);
+
+const idOf = ({ introduction }: Notification): string | undefined => introduction?.ensemble?.value;
 
 const serves = ({ introduction, state }: Notification): boolean =>
   introduction === undefined ? state !== 'LOOKING' : introduction.standing === 'serving';

@@ -1,7 +1,7 @@
 import type { ServerId } from 'zookeeper-protocol-ts';
 import type { Notification } from '../../election/notification.ts';
 import { addressesOf, type Ensemble, type Member } from '../../ensemble.ts';
-import { areStrangers, HOW_TO_REJOIN, type Introduction, isFirm, replaces } from '../../identity.ts';
+import { areStrangers, HOW_TO_REJOIN, type Introduction, isFirm, replaces, succeeds } from '../../identity.ts';
 import type { Input } from '../../peer/contract.ts';
 import { type Address, type Millis, type RunLog, textOf } from '../../ports.ts';
 import type { QuorumPeer } from '../../quorum-peer.ts';
@@ -52,10 +52,10 @@ interface Target {
 interface Heard {
   readonly at: Millis;
   /**
-   * It serves with a list that `reconfig` can extend. This server may have been started to join it, on a volume that was
-   * left over. Their clients would then reach two leaders, so even a quorum waits while it serves.
+   * It serves, and this server's volume may be left over beside it: it is a recovery of this ensemble, or `reconfig` can
+   * extend it. The same clients would reach two leaders, so even a quorum waits.
    */
-  readonly mayGrow: boolean;
+  readonly sharesClients: boolean;
 }
 
 /**
@@ -115,7 +115,7 @@ export class Admission {
         return `${what}, and has a quorum. To join it, ${HOW_TO_REJOIN}`;
       const heard = this.#heard.get(address);
       if (heard === undefined || now() > heard.at + GONE_MS) continue;
-      if (heard.mayGrow)
+      if (heard.sharesClients)
         why ??= `${what}. If that server has the wrong data, stop it. Otherwise see "One history" in the manual`;
       else if (!hasQuorum) why ??= `${what}. Start the other members, so that a quorum can decide`;
     }
@@ -205,7 +205,8 @@ export class Admission {
     const { introduction: other, configuration } = answer;
     const { id, rivals } = identity();
     const isDynamic = peer.membership.isDynamic && (parseEnsemble(configuration)?.version ?? 0n) > 0n;
-    this.#heard.set(address, { at: now(), mayGrow: isDynamic && other?.standing === 'serving' });
+    const isRelated = isDynamic || succeeds(other?.ensemble, id);
+    this.#heard.set(address, { at: now(), sharesClients: isRelated && other?.standing === 'serving' });
     const verdict = other === undefined ? 'harmless' : this.#verdictOn(address, other, answer);
     if (verdict === 'rival') save({ rivals: new Map([...rivals, [address, other?.ensemble?.value ?? '']]) });
     if (verdict !== 'harmless') return;

@@ -70,7 +70,8 @@ export class Examination {
     if (last === undefined) return this.#onFound(link, { kind: info.acceptedEpoch === 0 ? 'blank' : 'fits' });
     const compare = (time: TxnTime): void => {
       if (typeof time === 'number' && time !== last.time) return this.#onDiffers(link, info.learner);
-      const isCut = time === 'absent' && info.acceptedEpoch < peer.epochs.current;
+      const hasMissedEpoch = info.acceptedEpoch < peer.epochs.current || last.zxid < peer.history.lastLogged;
+      const isCut = time === 'absent' && hasMissedEpoch;
       this.#onFound(link, isCut ? { kind: 'cut', until: now() + timing.tickTimeMs } : { kind: 'fits' });
     };
     const time = last.zxid > peer.history.lastLogged ? 'absent' : tree.timeInMemory(last.zxid);

@@ -96,7 +96,9 @@ export class HistoryGuard {
     const { peer, file, random, runLog, onFailure, onDeadline } = this.#options;
     if (this.tree.whyOut !== undefined) runLog.warn(`this server stays out: ${this.whyOut}`);
     const { committed, proposed } = peer.membership;
-    const hasLeft = file.newest.isShared === true && !this.#hasOthers && !isReconfigured(proposed ?? committed);
+    // A folder of 0.2.0 doesn't say whether it is shared. A stored list of one shows that it is not.
+    const isShared = file.newest.isShared ?? committed.version === 0n;
+    const hasLeft = isShared && !this.#hasOthers && !isReconfigured(proposed ?? committed);
     if (!hasLeft) return this.#admission.begin();
     // Its own epoch would already win the next election of those that it has left.
     file.secede(random, (error) => {
@@ -262,7 +264,8 @@ export class HistoryGuard {
     if (this.#strangers.size >= STRANGERS_MAX) this.#strangers.clear();
     this.#strangers.add(other.run);
     const what = `a server ${other.server} of ensemble ${other.ensemble?.value} is ignored, because this is ensemble ${own?.value}`;
-    const remedy = 'If it should be no member, correct its list. Otherwise the side without a quorum says what to do';
+    const remedy =
+      'If it should be no member, correct its list. If no quorum has one id, see "One history" in the manual';
     log(runLog, 'warn', `${what}. ${remedy}`, { server: other.server });
     return true;
   }
@@ -271,8 +274,8 @@ export class HistoryGuard {
     const { file, runLog, onFailure } = this.#options;
     if (this.#isClosed) return;
     if (changes.id?.state === 'confirmed') runLog.info(`this is ensemble ${changes.id.value}`);
-    const isShared = (changes.id ?? file.newest.id) !== undefined && this.#admission.hasServed && this.#hasOthers;
-    file.change(isShared ? { ...changes, isShared } : changes, (error) =>
+    const isInUse = (changes.id ?? file.newest.id) !== undefined && this.#admission.hasServed;
+    file.change(isInUse ? { ...changes, isShared: this.#hasOthers } : changes, (error) =>
       error === null ? saved?.() : onFailure(error),
     );
   }

@@ -73,7 +73,7 @@ export class IdentityFile {
     if (former === undefined || !isShared) return done(null);
     const id: EnsembleId = { value: newName(random), state: 'confirmed', epoch: former.epoch, replaces: [] };
     this.#runLog.warn(
-      `this server runs alone on the folder of a member of ensemble ${former.value}. It is now ensemble ${id.value}, which the other members ignore`,
+      `this server runs alone on a folder of ensemble ${former.value}. It is now ensemble ${id.value}, which any other members ignore`,
     );
     this.change({ id, isShared: false }, done);
   }

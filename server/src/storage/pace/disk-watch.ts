@@ -18,6 +18,8 @@ interface Operation {
 
 /** No chain of quicker operations comes near a time limit. */
 const SLOW_TICKS = 0.1;
+/** A single slow sync on an idle server counts only for so long. */
+const OUTLIER_TICKS = 15;
 
 /**
  * Times the operations that writes and elections wait for, while they last. So it tells a slow disk from one that hangs.
@@ -27,7 +29,9 @@ export class DiskWatch {
   readonly #options: DiskWatchOptions;
   /** Oldest first. There are only a few. */
   readonly #running: Operation[] = [];
-  #lastSyncMs: Millis = 0;
+  /** The last sync, and how long the one before it took. */
+  #lastSync = { ms: 0, endedAt: 0, formerMs: 0 };
+  #wokenAt: Millis = 0;
   #warnedAt = Number.NEGATIVE_INFINITY;
   #checkAt = Number.POSITIVE_INFINITY;
 
@@ -37,7 +41,9 @@ export class DiskWatch {
 
   /** How long the next sync is likely to take. */
   get syncMs(): Millis {
-    return this.#lastSyncMs;
+    const { ms, endedAt, formerMs } = this.#lastSync;
+    const isOld = this.#wokenAt > endedAt + OUTLIER_TICKS * this.#options.config.tickTimeMs;
+    return isOld ? Math.min(ms, formerMs) : ms;
   }
 
   /** Names the operation that has lasted for `syncLimit` ticks, if there is one. */
@@ -55,6 +61,7 @@ export class DiskWatch {
   }
 
   wake(now: Millis): void {
+    this.#wokenAt = now;
     const [oldest] = this.#running;
     if (oldest !== undefined && now >= this.#warnAt(oldest)) {
       this.#warnedAt = now;
@@ -108,7 +115,7 @@ export class DiskWatch {
     return (error) => {
       const ms = now() - operation.since;
       this.#running.splice(this.#running.indexOf(operation), 1);
-      if (kind === 'sync') this.#lastSyncMs = ms;
+      if (kind === 'sync') this.#lastSync = { ms, endedAt: operation.since + ms, formerMs: this.#lastSync.ms };
       if (error === null && ms >= SLOW_TICKS * config.tickTimeMs) onProgress();
       done(error);
     };
