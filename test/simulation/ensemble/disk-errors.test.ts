@@ -28,8 +28,8 @@ function placeOf(operation: string, file: string): string {
   Error.stackTraceLimit = 24;
   Error.captureStackTrace(trace);
   Error.stackTraceLimit = stackTraceLimit;
-  const frames = trace.stack.split('\n').filter((frame) => /:\d+:\d+/.test(frame) && !/simulat|disk-watch/.test(frame));
-  const callers = frames.slice(0, 8).map((frame) => frame.replace(/^\s*at |\(?\S*[\\/][^:]*|:\d+\)?$/g, ''));
+  const frames = trace.stack.split('\n').filter((frame) => /:\d+:\d+/.test(frame) && !/simulat/.test(frame));
+  const callers = frames.slice(0, 9).map((frame) => frame.replace(/^\s*at |\(?\S*[\\/][^:]*|:\d+\)?$/g, ''));
   return [operation, file.replace(/\.[0-9a-f]+\b/, '.N'), ...callers].join(' ');
 }
 

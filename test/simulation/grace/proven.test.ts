@@ -115,9 +115,9 @@ describe('on servers without leases,', () => {
       const { end } = await holder.lock();
       stage.world.network.shape(holder.name, holder.server(), { bytesPerMs: (bytes + 30) / 10 });
       const write = () => holder.client.setData('/lock', Buffer.alloc(bytes));
-      const ms = await stage.msOf(() => holder.run(() => Promise.all(Array.from({ length: 2000 }, write))));
-      // The link carries about a hundred in a second.
-      expect(ms).toSatisfy((ms: number) => ms > TIMEOUT_MS && ms < 22_000);
+      const ms = await stage.msOf(() => holder.run(() => Promise.all(Array.from({ length: 3000 }, write))));
+      // The link carries a hundred in a second, or up to half as many more when its chunks overlap.
+      expect(ms).toSatisfy((ms: number) => ms > TIMEOUT_MS && ms < 33_000);
       expect([end, holder.states]).toEqual([{}, []]);
     },
   );
