@@ -17,7 +17,7 @@ import { Quotas } from './tree/quota.ts';
 import { Stamp } from './tree/stamp.ts';
 import { DIGEST_VERSION } from './tree/tree-digest.ts';
 import { ZnodePath } from './tree/znode-path.ts';
-import { type TxnFields, TxnRecord } from './txn-record.ts';
+import { fingerprintOf, type TxnFields, TxnRecord } from './txn-record.ts';
 
 /**
  * The replicated state: the tree, the sessions and the last applied zxid (Apache ZooKeeper's `ZKDatabase` and
@@ -35,8 +35,10 @@ export class Database {
   readonly sessions: Map<SessionId, number>;
   /** Closing sessions whose ephemerals are partly deleted. See `session/session-end.ts`. */
   readonly #endingSessions = new Set<SessionId>();
-  /** {@link lastZxid} without a BigInt. It changes in place. Its time is 0 if no log has that transaction. */
+  /** {@link lastZxid} without a BigInt. It changes in place. */
   readonly last: Stamp;
+  /** @internal Of that transaction; 0 if no log has it. */
+  lastFingerprint = 0;
   /** A fuzzy snapshot may hold parts of transactions up to this zxid. Undefined if that zxid is unknown. */
   readonly #digestsCountFrom: Zxid | undefined;
   #formerConfig: ConfigText | undefined;
@@ -125,9 +127,9 @@ export class Database {
     return gone;
   }
 
-  #advance({ stamp, digest }: TxnRecord): void {
+  #advance({ stamp, cxid, digest }: TxnRecord): void {
     this.last.setZxid(stamp.epoch, stamp.counter);
-    this.last.time = stamp.time;
+    this.lastFingerprint = fingerprintOf(stamp.time, cxid);
     if (digest !== undefined) this.#compare(digest);
     if (stamp.counter % DIGEST_LOG_INTERVAL !== 0) return;
     if (this.#digestLog.length === DIGEST_LOG_ENTRIES_MAX) this.#digestLog.shift();

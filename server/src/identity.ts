@@ -43,13 +43,13 @@ export interface TreeClaim {
   /** The name of a leader's tree whose digest it did not have. */
   readonly disputes: string | undefined;
   /** Undefined if its history ends with a snapshot. */
-  readonly last: DatedTxn | undefined;
+  readonly last: LastTxn | undefined;
 }
 
-/** Histories that have parted use the same zxids, but not at the same times. The bytes of one transaction differ between versions. */
-export interface DatedTxn {
+/** Histories that have parted use the same zxids for other transactions. See `fingerprintOf`. */
+export interface LastTxn {
   readonly zxid: Zxid;
-  readonly time: number;
+  readonly fingerprint: number;
 }
 
 /** The one advice that gives up a member's data. While the others serve without it, they have every acknowledged write. */
@@ -106,12 +106,17 @@ export function parseId(text = ''): EnsembleId | undefined {
 
 export const formatIntroduction = ({ server, run, standing, ensemble, needsSnapshot, tree }: Introduction): string =>
   `server=${server} run=${run} standing=${standing} ensemble=${formatId(ensemble)} needsSnapshot=${needsSnapshot}` +
-  (tree === undefined ? '' : ` tree=${[tree.name, tree.disputes, tree.last?.zxid, tree.last?.time]}`);
+  (tree === undefined ? '' : ` tree=${[tree.name, tree.disputes, tree.last?.zxid, tree.last?.fingerprint]}`);
 
 function parseClaim(text = ''): TreeClaim | undefined {
-  const [, name, disputes, zxid, time] = /^([\w.]{1,40}),([\w.]{1,40})?,(?:(\d{1,19}),(-?\d{1,16}))?/.exec(text) ?? [];
+  const [, name, disputes, zxid, fingerprint] =
+    /^([\w.]{1,40}),([\w.]{1,40})?,(?:(\d{1,19}),(-?\d{1,16}))?/.exec(text) ?? [];
   if (name === undefined) return undefined;
-  return { name, disputes, last: zxid === undefined ? undefined : { zxid: toZxid(BigInt(zxid)), time: Number(time) } };
+  return {
+    name,
+    disputes,
+    last: zxid === undefined ? undefined : { zxid: toZxid(BigInt(zxid)), fingerprint: Number(fingerprint) },
+  };
 }
 
 /** @returns undefined for the texts of Apache ZooKeeper and of our older servers */

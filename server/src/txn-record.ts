@@ -153,3 +153,9 @@ export class TxnRecord {
     return txnCodec.read(new JuteReader(bytes, { start, end: start + length, view }));
   }
 }
+
+/**
+ * Tells apart the transactions that two histories have under one zxid. They may share their millisecond or their
+ * request's number, but hardly both. A checksum won't do: versions log one transaction in different bytes.
+ */
+export const fingerprintOf = (time: number, cxid: number): number => time + cxid * 1_000_003;

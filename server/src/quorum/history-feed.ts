@@ -2,7 +2,7 @@ import { isError, JuteWriter, QuorumPacketType, quorumPacket, type Zxid } from '
 import type { Database } from '../database.ts';
 import { InvariantError } from '../invariant.ts';
 import type { Clock, RunLog } from '../ports.ts';
-import type { LogCursor, TxnTime } from '../storage/log-cursor.ts';
+import type { LogCursor, TxnLookup } from '../storage/log-cursor.ts';
 import { snapshotContents } from '../storage/snapshot-contents.ts';
 import type { LogPlace } from '../zab/contract.ts';
 import { writeMessage } from '../zab/messages.ts';
@@ -61,8 +61,8 @@ export class HistoryFeed {
   }
 
   /** @param found called once, asynchronously, unless the feed is closed first */
-  lookUp(zxid: Zxid, found: (time: TxnTime) => void): void {
-    this.#run(this.#cursor.timeOf(zxid), (time) => found(isError(time) ? 'unknown' : time));
+  lookUp(zxid: Zxid, found: (fingerprint: TxnLookup) => void): void {
+    this.#run(this.#cursor.fingerprintOf(zxid), (fingerprint) => found(isError(fingerprint) ? 'unknown' : fingerprint));
   }
 
   /**

@@ -2,7 +2,7 @@ import { counterOf, epochOf, toHex, type Zxid } from 'zookeeper-protocol-ts';
 import type { Disk } from '../ports.ts';
 import { logsFrom, logsInOrder } from './log-replay.ts';
 import { StorageError } from './storage-error.ts';
-import { LOG_HEADER_BYTES, timeOfRecord, zxidOfLogName } from './txn-log-format.ts';
+import { fingerprintOfRecord, LOG_HEADER_BYTES, zxidOfLogName } from './txn-log-format.ts';
 import { FileWindow, findAt, type TxnLogEntry } from './txn-log-reader.ts';
 
 export interface LogCursorOptions {
@@ -13,8 +13,8 @@ export interface LogCursorOptions {
   readonly provenFrom: Zxid;
 }
 
-/** The time of a transaction. `absent`: the history lacks it. `unknown`: the log doesn't reach back to it. */
-export type TxnTime = number | 'absent' | 'unknown';
+/** The fingerprint of a transaction. `absent`: the history lacks it. `unknown`: the log doesn't reach back to it. */
+export type TxnLookup = number | 'absent' | 'unknown';
 
 /** Where the next transaction is looked for. */
 interface Place {
@@ -74,11 +74,11 @@ export class LogCursor {
   }
 
   /** Looks a transaction up without moving. Yields as {@link moveTo} does. @throws when the disk can't be read */
-  *timeOf(zxid: Zxid): Generator<number, TxnTime> {
+  *fingerprintOf(zxid: Zxid): Generator<number, TxnLookup> {
     const [file] = logsFrom(logsInOrder(this.#disk.list()), zxid);
     if (file === undefined || firstOf(file) > zxid) return 'unknown';
     for (const { entry, endOffset } of this.#entriesOf(file, LOG_HEADER_BYTES)) {
-      if (entry.zxid === zxid) return timeOfRecord(entry.bytes);
+      if (entry.zxid === zxid) return fingerprintOfRecord(entry.bytes);
       if (entry.zxid > zxid) break;
       yield endOffset - entry.offset;
     }

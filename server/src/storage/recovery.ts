@@ -19,7 +19,7 @@ import { type NamedSnapshot, passedOverBackups, readNamedSnapshot } from './snap
 import type { SnapshotDigest } from './snapshot-reader.ts';
 import { inOrder, onFile, type Step } from './steps.ts';
 import { StorageError } from './storage-error.ts';
-import { timeOfRecord, zxidOfRecord } from './txn-log-format.ts';
+import { fingerprintOfRecord, zxidOfRecord } from './txn-log-format.ts';
 
 export interface RecoveryOptions {
   readonly logDisk: Disk;
@@ -187,7 +187,7 @@ function replayOver(snapshot: NamedSnapshot, file: string, options: RecoveryOpti
   const end = endsAt === undefined ? undefined : Stamp.of(endsAt);
   let lacksTransactions = false;
   const onSkipped = (stamp: Stamp, record: ByteRange): void => {
-    if (stamp.compare(database.last) === 0) database.last.time = timeOfRecord(record.toBytes());
+    if (stamp.compare(database.last) === 0) database.lastFingerprint = fingerprintOfRecord(record.toBytes());
     lacksTransactions ||= end !== undefined && stamp.compare(end) > 0;
   };
   let hasDigests = false;

@@ -1,5 +1,6 @@
 import { type JuteWriter, toZxid, type Zxid } from 'zookeeper-protocol-ts';
 import { copyBytes } from '../byte-range.ts';
+import { fingerprintOf } from '../txn-record.ts';
 import type { Batch } from '../zab/batch.ts';
 import { adler32, adler32At } from './adler32.ts';
 
@@ -47,9 +48,11 @@ export function zxidOfLogName(name: string): Zxid | undefined {
 export const zxidOfRecord = (record: Uint8Array): Zxid =>
   toZxid(new DataView(record.buffer, record.byteOffset, record.byteLength).getBigInt64(RECORD_ZXID_OFFSET));
 
-/** When the leader made the transaction. It follows the zxid. */
-export const timeOfRecord = (record: Uint8Array): number =>
-  Number(new DataView(record.buffer, record.byteOffset, record.byteLength).getBigInt64(RECORD_ZXID_OFFSET + 8));
+/** The request's number comes before the zxid, and the time after it. */
+export function fingerprintOfRecord(record: Uint8Array): number {
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
+  return fingerprintOf(Number(view.getBigInt64(RECORD_ZXID_OFFSET + 8)), view.getInt32(RECORD_ZXID_OFFSET - 4));
+}
 
 /** Writes the header of a file. */
 export function writeLogHeader(writer: JuteWriter): void {

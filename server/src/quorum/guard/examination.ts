@@ -2,7 +2,7 @@ import type { ServerId, Zxid } from 'zookeeper-protocol-ts';
 import { replaces } from '../../identity.ts';
 import { log, type Millis } from '../../ports.ts';
 import type { QuorumPeer } from '../../quorum-peer.ts';
-import type { TxnTime } from '../../storage/log-cursor.ts';
+import type { TxnLookup } from '../../storage/log-cursor.ts';
 import type { LinkId } from '../../zab/contract.ts';
 import type { ZabTiming } from '../../zab/leader.ts';
 import type { CheckMessage, LearnerInfo } from '../../zab/messages.ts';
@@ -17,7 +17,7 @@ export interface ExaminationOptions extends Pick<OwnTreeOptions, 'identity' | 'r
   /** Sends the followers a check of the tree as it is now. @returns that check */
   readonly askFollowers: () => CheckMessage;
   /** Searches the log. It doesn't call back once the link is closed. */
-  readonly lookUp: (link: LinkId, zxid: Zxid, found: (time: TxnTime) => void) => void;
+  readonly lookUp: (link: LinkId, zxid: Zxid, found: (fingerprint: TxnLookup) => void) => void;
   readonly close: (link: LinkId, reason: string) => void;
   /** {@link Examination.nextDeadline} may have changed. */
   readonly onDeadline: () => void;
@@ -68,15 +68,16 @@ export class Examination {
     if (claim?.disputes === tree.name) return this.#onDiffers(link, info.learner);
     const last = claim?.last;
     if (last === undefined) return this.#onFound(link, { kind: info.acceptedEpoch === 0 ? 'blank' : 'fits' });
-    const compare = (time: TxnTime): void => {
-      if (typeof time === 'number' && time !== last.time) return this.#onDiffers(link, info.learner);
+    const compare = (fingerprint: TxnLookup): void => {
+      if (typeof fingerprint === 'number' && fingerprint !== last.fingerprint)
+        return this.#onDiffers(link, info.learner);
       const hasMissedEpoch = info.acceptedEpoch < peer.epochs.current || last.zxid < peer.history.lastLogged;
-      const isCut = time === 'absent' && hasMissedEpoch;
+      const isCut = fingerprint === 'absent' && hasMissedEpoch;
       this.#onFound(link, isCut ? { kind: 'cut', until: now() + timing.tickTimeMs } : { kind: 'fits' });
     };
-    const time = last.zxid > peer.history.lastLogged ? 'absent' : tree.timeInMemory(last.zxid);
-    if (time === undefined) lookUp(link, last.zxid, compare);
-    else compare(time);
+    const fingerprint = last.zxid > peer.history.lastLogged ? 'absent' : tree.fingerprintInMemory(last.zxid);
+    if (fingerprint === undefined) lookUp(link, last.zxid, compare);
+    else compare(fingerprint);
   }
 
   onAgreed(follower: ServerId, check: CheckMessage): void {

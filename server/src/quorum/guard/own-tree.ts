@@ -6,7 +6,7 @@ import type { Input } from '../../peer/contract.ts';
 import type { RunLog } from '../../ports.ts';
 import type { QuorumPeer } from '../../quorum-peer.ts';
 import type { Identity } from '../../storage/identity/identity-file.ts';
-import { timeOfRecord } from '../../storage/txn-log-format.ts';
+import { fingerprintOfRecord } from '../../storage/txn-log-format.ts';
 import type { LinkId } from '../../zab/contract.ts';
 import type { CheckMessage, QuorumMessage } from '../../zab/messages.ts';
 
@@ -63,8 +63,12 @@ export class OwnTree {
 
   get claim(): TreeClaim {
     const zxid = this.#options.peer.history.lastLogged;
-    const time = this.#options.comparesTrees ? this.timeInMemory(zxid) : undefined;
-    return { name: this.name, disputes: this.#disputes, last: time === undefined ? undefined : { zxid, time } };
+    const fingerprint = this.#options.comparesTrees ? this.fingerprintInMemory(zxid) : undefined;
+    return {
+      name: this.name,
+      disputes: this.#disputes,
+      last: fingerprint === undefined ? undefined : { zxid, fingerprint },
+    };
   }
 
   /** Why this server must not serve its data, with the remedy. */
@@ -78,13 +82,13 @@ export class OwnTree {
     return (this.whyOut !== undefined && !this.#isUncheckedCopy) || this.#leader?.replacesOwn === true;
   }
 
-  /** The time of a transaction, if it can be told without reading the log. */
-  timeInMemory(zxid: Zxid): number | undefined {
+  /** The fingerprint of a transaction, if it can be told without reading the log. */
+  fingerprintInMemory(zxid: Zxid): number | undefined {
     const { peer, history } = this.#options;
     const [proposal] = peer.history.logged(toZxid(zxid - 1n), zxid)[0] ?? [];
-    if (proposal !== undefined) return timeOfRecord(proposal.bytes);
-    const { last } = history.database;
-    return last.zxid === zxid && last.time !== 0 ? last.time : undefined;
+    if (proposal !== undefined) return fingerprintOfRecord(proposal.bytes);
+    const { lastZxid, lastFingerprint } = history.database;
+    return lastZxid === zxid && lastFingerprint !== 0 ? lastFingerprint : undefined;
   }
 
   onLeader(link: LinkId, leader: Introduction): void {
