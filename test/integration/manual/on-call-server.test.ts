@@ -140,6 +140,7 @@ const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
     await write(next[0], '/much-newer');
     const stranger = await start(old.settings, 3);
     await expect.poll(() => ready(stranger)).toContain('another ensemble runs at');
+    await untilLogged({ msg: expect.stringContaining('and has a quorum') });
     await stranger.close();
     rmSync(idFile);
     const returned = await start(old.settings, 3);
