@@ -7,7 +7,9 @@ import { assert, assertNever } from './invariant.ts';
 import type { Membership } from './membership.ts';
 import type { Input, Output, Role } from './peer/contract.ts';
 import { DurableState } from './peer/durable-state.ts';
-import { type DiskPace, ElectionPace } from './peer/election-pace.ts';
+import { ElectionPace } from './peer/election-pace.ts';
+import type { QuorumPeerOptions } from './peer/options.ts';
+import { establishedRoleOf, type HandOver, leaseEndOf, type Status, zabStateOf } from './peer/status.ts';
 import { type Leading, notificationOf, presentAt, roleOf, type WithLeader, whyLost } from './peer/with-leader.ts';
 import type { Millis } from './ports.ts';
 import { Batch } from './zab/batch.ts';
@@ -18,37 +20,7 @@ import { History } from './zab/history.ts';
 import { type Epochs, Leader, type ZabTiming } from './zab/leader.ts';
 import { Learner } from './zab/learner.ts';
 import type { AnnouncedVersion, LearnerInfo, QuorumMessage } from './zab/messages.ts';
-import { type Proposal, proposalBytesMax } from './zab/proposal.ts';
-
-export interface QuorumPeerOptions {
-  readonly self: ServerId;
-  readonly membership: Membership;
-  /** Where the recovered history ends. */
-  readonly lastZxid: Zxid;
-  /** The last proposals of that history, for learners that lack them. Default: none. */
-  readonly recent?: readonly Proposal[];
-  /** How many recent proposals to keep. A standalone server ignores it. */
-  readonly commitLogCount: number;
-  /** The largest request of a client. Default: 1 048 575 bytes. A standalone server ignores it. */
-  readonly frameBytesMax?: number;
-  /** Default: the sizes for a server without a memory limit. */
-  readonly sizes?: { readonly recentBytesMax: number; readonly backlogBytesMax: number };
-  /** The stored epochs. A standalone server ignores them. */
-  readonly epochs: Epochs;
-  readonly timing: ZabTiming;
-  /** Default: its syncs take no time. */
-  readonly disk?: DiskPace;
-  /** What this server announces to the others. Default: nothing. */
-  readonly version?: AnnouncedVersion;
-  /** The server doesn't vote until it has a history or has followed a leader. Default: false. */
-  readonly abstainsWhileEmpty?: boolean;
-  /** The first election waits for the input `admission`. Default: false. */
-  readonly awaitsAdmission?: boolean;
-  /** As after the input `treeDiffers`. Default: false. */
-  readonly needsSnapshot?: boolean;
-  /** The last counter of an epoch, see `leader.ts`. */
-  readonly counterMax?: number | undefined;
-}
+import { proposalBytesMax } from './zab/proposal.ts';
 
 /** Outputs that `QuorumPeer` must see before they are passed on. */
 const INTERCEPTED: ReadonlySet<ZabOutput['kind']> = new Set([
@@ -56,29 +28,6 @@ const INTERCEPTED: ReadonlySet<ZabOutput['kind']> = new Set([
 ]);
 
 const NOT_LEADING = 'this server does not lead';
-
-/**
- * - `alone`: a standalone server, which needs no election.
- * - `settling`: waits for the previous role's disk writes, because its vote depends on them. After repeated failures it
- *   also backs off until `until`. It stays here while it is not admitted. In a hand-over, it then skips the election.
- * - `looking`: takes part in an election.
- * - `leading`, `learning`: the election is over. These cover discovery and all later phases.
- */
-type Status =
-  | { readonly kind: 'new' }
-  | { readonly kind: 'alone'; readonly broadcast: Broadcast }
-  | { readonly kind: 'settling'; readonly until: Millis }
-  | { readonly kind: 'looking' }
-  | WithLeader;
-
-/** The last leader has named the next one. It lasts until that one has begun its epoch, or has failed to. */
-interface HandOver {
-  readonly successor: ServerId;
-  /** A leader of ours names a server that answers at once. Apache's may name one that needs seconds. */
-  readonly isPrompt: boolean;
-  /** When it stops being worth a client's wait; infinite after that. */
-  dueAt: Millis;
-}
 
 /**
  * Election and ZAB as one pure state machine, without clock, socket, file or randomness. A server looks for a leader,
@@ -150,17 +99,7 @@ export class QuorumPeer {
   }
 
   get role(): Role | undefined {
-    switch (this.#status.kind) {
-      case 'alone':
-        return 'standalone';
-      case 'leading':
-        return this.#status.leader.isEstablished ? 'leader' : undefined;
-      case 'learning':
-        if (!this.#status.learner.isEstablished) return undefined;
-        return this.#status.learner.isFollower ? 'follower' : 'observer';
-      default:
-        return undefined;
-    }
+    return establishedRoleOf(this.#status);
   }
 
   /** Whether this server may have lost its data, and has not copied a leader's yet. */
@@ -178,16 +117,7 @@ export class QuorumPeer {
   }
 
   get zabState(): ZabState {
-    switch (this.#status.kind) {
-      case 'alone':
-        return 'broadcast';
-      case 'leading':
-        return this.#status.leader.zabState;
-      case 'learning':
-        return this.#status.learner.zabState;
-      default:
-        return 'election';
-    }
+    return zabStateOf(this.#status);
   }
 
   /** The zxid that the next proposal must have. Only valid on a leader. */
@@ -216,10 +146,7 @@ export class QuorumPeer {
 
   /** This server may answer requests that arrive before this time of the machine's clock. See `zab/lease.ts`. */
   get leaseEnd(): Millis {
-    const status = this.#status;
-    if (status.kind === 'leading') return status.leader.leaseEnd;
-    if (status.kind === 'learning') return status.learner.leaseEnd;
-    return status.kind === 'alone' ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
+    return leaseEndOf(this.#status);
   }
 
   /** The leader's epoch, learners and pending syncs; undefined unless this server leads. */
