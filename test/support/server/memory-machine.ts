@@ -90,6 +90,11 @@ export class MemoryMachine {
     this.run();
   }
 
+  /** On a real machine, a timer would keep the process alive. */
+  get hasAlarm(): boolean {
+    return Number.isFinite(this.#alarm?.at);
+  }
+
   /** Does everything that can be done without time passing. */
   run(): void {
     let done = 0;
