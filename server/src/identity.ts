@@ -61,13 +61,16 @@ export const newName = (random: Pick<Random, 'bytes'>): string => Buffer.from(ra
 
 /** A recovery keeps the first half of the name. So the former members know their successor, in a format that 0.2.0 reads. */
 const KEPT_DIGITS = 8;
+/** A backup doesn't name its ensemble, so its recovery in an empty folder may succeed any. */
+const UNKNOWN_FORMER = '0'.repeat(KEPT_DIGITS);
 
 export const successorName = (former: EnsembleId | undefined, random: Pick<Random, 'bytes'>): string =>
-  (former?.value.slice(0, KEPT_DIGITS) ?? '').padEnd(2 * KEPT_DIGITS, newName(random));
+  (former?.value.slice(0, KEPT_DIGITS) ?? UNKNOWN_FORMER).padEnd(2 * KEPT_DIGITS, newName(random));
 
 export function succeeds(later: EnsembleId | undefined, former: EnsembleId | undefined): boolean {
   if (later === undefined || former === undefined || later.value === former.value) return false;
-  return later.epoch > former.epoch && later.value.startsWith(former.value.slice(0, KEPT_DIGITS));
+  const kept = later.value.slice(0, KEPT_DIGITS);
+  return later.epoch > former.epoch && (kept === UNKNOWN_FORMER || former.value.startsWith(kept));
 }
 
 export const isFirm = (id: EnsembleId | undefined): boolean => id !== undefined && id.state !== 'proposed';

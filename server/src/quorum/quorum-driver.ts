@@ -520,6 +520,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   }
 
   #onMembershipChanged(): void {
+    this.#guard?.onMembershipChanged();
     const { lists, onClientAddress } = this.#options;
     this.#ports?.moveTo(this.#peer.membership.own);
     this.#elections?.onMembersChanged();

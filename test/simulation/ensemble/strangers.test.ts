@@ -4,7 +4,7 @@ import { toEpoch } from 'zookeeper-protocol-ts';
 import { monitorValues } from '../../../server/src/admin/monitor.ts';
 import { whyNotReady } from '../../../server/src/admin/readiness.ts';
 import { installBackup, type RestoreOptions } from '../../../server/src/admin/restore.ts';
-import { likeApache } from './versions.fixture.ts';
+import { likeApache, loadReleasedServer } from './versions.fixture.ts';
 import { AS_IN_THE_CHART, EMPTY, INITIALIZED, Installation, treeOf, withoutId } from './volumes.fixture.ts';
 
 const ALL = ['s1', 's2', 's3'];
@@ -226,6 +226,49 @@ describe("a member's folder that is served alone", () => {
     expect(ids).toEqual([expect.not.stringContaining(idOf(site, 's2')), ids[0]]);
   });
 
+  it('is marked as shared as soon as its ensemble of one grows', async () => {
+    const site = new Installation({ settings: AS_IN_THE_CHART });
+    site.listed = ['s1'];
+    await site.install();
+    site.start('s2', EMPTY, { listed: ['s1', 's2'] });
+    await site.untilServing(['s1', 's2']);
+    await site.use('s1', (client) => client.reconfig({ joining: ['server.2=s2:2888:3888;2181'] }));
+    await site.ticks(2);
+    expect(Buffer.from(site.volume('s1').get('ensemble-id')).toString()).toContain('shared=true');
+  });
+
+  it.each(['serve', 'start'])(
+    'is not elected by a member without an id, if it returns while the others %s',
+    async (when) => {
+      const site = await new Installation().install();
+      const older = { program: await loadReleasedServer('fe3923a') };
+      site.start('s3', undefined, older);
+      site.start('s1', undefined, { alone: 'as an ensemble of one' });
+      await site.untilServing(ALL);
+      await site.write('s2');
+      for (let epoch = 0; epoch < 3; epoch++) {
+        site.start('s1', undefined, { alone: 'as an ensemble of one' });
+        await site.ticks(2);
+      }
+      if (when === 'start') {
+        for (const name of ALL) site.stop(name);
+        site.start('s2');
+      }
+      site.start('s1');
+      await site.ticks(4);
+      expect(site.whyOut('s1')).toContain('this server has run alone');
+
+      site.stop('s2');
+      site.start('s3', undefined, older);
+      site.start('s1');
+      await site.ticks(20);
+      expect(site.serving).toEqual([]);
+      site.start('s2');
+      await site.untilServing(['s2', 's3']);
+      expect(pathsOf(site, 's2')).toEqual(site.written);
+    },
+  );
+
   it('keeps no quorum out while it serves at a listed address', async () => {
     const site = await new Installation().install();
     for (const name of ALL) site.stop(name);
@@ -317,16 +360,21 @@ describe('a recovered member', () => {
     ]);
   });
 
-  it('keeps out the quorum that was taken for lost, while it serves', async () => {
-    const site = await new Installation().install();
-    for (const name of ['s2', 's3']) site.stop(name);
-    await recover(site, 's1', { former: 'setAside', epoch: 100 });
-    const listed = ['s1', 'x2', 'x3'];
-    for (const name of ['s1', 'x2']) site.start(name, undefined, { listed });
-    await site.untilServing(['s1', 'x2']);
-    await undisturbed(site, ['s1', 'x2'], () => ['s2', 's3'].map((name) => site.start(name)));
-    expect(site.serving).toEqual(['s1', 'x2']);
-  });
+  it.each(['its own', 'an empty'])(
+    'keeps out the quorum that was taken for lost, while it serves: in %s folder',
+    async (folder) => {
+      const site = await new Installation().install();
+      for (const name of ['s2', 's3']) site.stop(name);
+      if (folder === 'an empty') site.start('s1', EMPTY);
+      await site.ticks(1);
+      await recover(site, 's1', { former: 'setAside', epoch: 100 });
+      const listed = ['s1', 'x2', 'x3'];
+      for (const name of ['s1', 'x2']) site.start(name, undefined, { listed });
+      await site.untilServing(['s1', 'x2']);
+      await undisturbed(site, ['s1', 'x2'], () => ['s2', 's3'].map((name) => site.start(name)));
+      expect(site.serving).toEqual(['s1', 'x2']);
+    },
+  );
 
   it('does not replace a history that has gone on without it', async () => {
     const site = await new Installation().install();

@@ -42,6 +42,7 @@ const ROLL_CALL_MS = 1000;
 /** A rival that has been silent for so long is gone. */
 const GONE_MS = 3 * ROLL_CALL_MS;
 
+const SEE_MANUAL = 'See "One history" in the manual';
 const IF_COPY = 'If its folder is a copy, make a new ensemble of it with "zkserver recover"';
 
 interface Target {
@@ -65,7 +66,7 @@ interface Heard {
  *
  * Invariants: a server that has served gives way only to the owner of its address. It vouches for those of its ensemble that
  * start, and so does a quorum of them. A rival counts while it answers. Only a quorum of rivals also counts while it is
- * down, and across restarts: this server must not win their next election.
+ * down, and across restarts: this server must not win their next election. For a folder that has run alone, every rival does.
  */
 export class Admission {
   readonly #options: AdmissionOptions;
@@ -113,13 +114,23 @@ export class Admission {
       const what = `another ensemble runs at ${address}, the address of server ${server}`;
       if (!hasQuorum && lists.some((list) => list.hasQuorum((voter) => rivals.get(addressIn(list, voter)) === id)))
         return `${what}, and has a quorum. To join it, ${HOW_TO_REJOIN}`;
+      if (!hasQuorum && this.#hasRunAlone) why ??= `${what}, and this server has run alone. ${SEE_MANUAL}`;
       const heard = this.#heard.get(address);
       if (heard === undefined || now() > heard.at + GONE_MS) continue;
       if (heard.sharesClients)
-        why ??= `${what}. If that server has the wrong data, stop it. Otherwise see "One history" in the manual`;
+        why ??= `${what}. If that server has the wrong data, stop it. Otherwise stop this one, which may serve once that one is down. ${SEE_MANUAL}`;
       else if (!hasQuorum) why ??= `${what}. Start the other members, so that a quorum can decide`;
     }
     return why;
+  }
+
+  /** No other member has its history, and it now needs their votes. Those without an id would give them blindly. */
+  get #hasRunAlone(): boolean {
+    const { self, peer, identity } = this.#options;
+    const { id, isShared } = identity();
+    return (
+      id?.state === 'confirmed' && isShared === false && !peer.membership.committed.hasQuorum((voter) => voter === self)
+    );
   }
 
   get #whyTaken(): string {
@@ -213,7 +224,7 @@ export class Admission {
     save({ rivals: new Map([...rivals].filter(([each]) => each !== address)) });
     this.#settled.add(address);
     const isKin = other?.ensemble?.value === id?.value;
-    if (other === undefined || (isKin && other.standing !== 'new')) this.#isVouchedFor = true;
+    if (other === undefined ? !this.#hasRunAlone : isKin && other.standing !== 'new') this.#isVouchedFor = true;
     if (other !== undefined && isKin && answer.peerEpoch > 0) this.#kin.add(other.server);
     // A volume that was rolled back may have a list in which this server needs nobody.
     if (other !== undefined && isKin && isFirm(id)) step({ kind: 'listSeen', from: other.server, configuration });
@@ -227,7 +238,7 @@ export class Admission {
     const since = this.#behindSince.get(address) ?? now();
     this.#behindSince.delete(address);
     // A stranger that has served is never put out, so it may serve again at any time.
-    if (areStrangers(id, other.ensemble)) return other.standing === 'new' ? 'suspect' : 'rival';
+    if (areStrangers(id, other.ensemble)) return other.standing === 'new' && !this.#hasRunAlone ? 'suspect' : 'rival';
     // If the history that a restore has replaced goes on serving, it has writes that the restore must not discard.
     if (replaces(id, other.ensemble) || this.#isMissingIn(answer.configuration)) return isServing ? 'rival' : 'suspect';
     if (answer.peerEpoch === 0 || answer.peerEpoch >= peer.epochs.current) return 'harmless';

@@ -141,6 +141,11 @@ export class HistoryGuard {
     this.#chooseId();
   }
 
+  /** An ensemble of one that grows shares its id from now on. */
+  onMembershipChanged(): void {
+    this.#save({});
+  }
+
   /** @returns whether the election may see it; or else the answer, if it asks for one */
   onNotification(notification: Notification): boolean | Notification {
     const { peer } = this.#options;
