@@ -58,8 +58,8 @@ async function start(...settings: string[]): Promise<GuardedProcess> {
   return server;
 }
 
-function cleanup(): string {
-  const [program = '', ...words] = command('cleanup', `${folder}/data`, '-n', '3');
+function cleanup(count = 3): string {
+  const [program = '', ...words] = command('cleanup', `${folder}/data`, '-n', String(count));
   const { status, stdout, stderr } = spawnSync(program, words, { encoding: 'utf8' });
   return `${status} ${stdout}${stderr}`;
 }
@@ -172,21 +172,57 @@ it('without a spare folder, a start and cleanup keep every file, and their advic
   expectFreed();
 });
 
+/** One run of a server, which leaves a snapshot of the run before, and a log with so many new znodes. */
+async function run(count: number, data: Buffer): Promise<void> {
+  const server = await start();
+  await using client = await connect(`127.0.0.1:${port}`);
+  const from = (await client.getChildren('/')).length - 1;
+  for (let i = from; i < from + count; i++) await client.create(`/${i}`, { data });
+  await client.close();
+  await server.end('SIGTERM');
+}
+
+const snapshots = (): string[] => fs.readdirSync(files).filter((name) => name.startsWith('snapshot.'));
+const fillByOther = (): void => fs.writeFileSync(join(files, '../other'), Buffer.alloc(freeBytes()));
+
+it('small snapshots stay beside a large log that no snapshot can replace', async () => {
+  for (let round = 0; round < 4; round++) await run(1, Buffer.alloc(0));
+  await run((2 * MIB) / VALUE.length, VALUE);
+  const before = snapshots();
+  fillByOther();
+  spare = '';
+  expect(cleanup(10)).toMatch(/^1 .*Set ZOO_SPARE_DIR/s);
+  await (await start(PURGES, 'autopurge.snapRetainCount=10')).end('SIGKILL');
+  expect([before.length, snapshots()]).toEqual([5, before]);
+});
+
+it('a snapshot that is away gets the room of all other files, however small they are', async () => {
+  await run(2, Buffer.alloc(50_000));
+  const server = await start();
+  await expect.poll(snapshots).toHaveLength(2);
+  await server.end('SIGTERM');
+  const name = snapshots().find((each) => each !== 'snapshot.0') ?? '';
+  const away = join(spare, 'zk-spare-abcdef', name);
+  fs.cpSync(join(files, name), away);
+  fs.rmSync(join(files, name));
+  fs.symlinkSync(away, join(files, name));
+  fillByOther();
+  expect(cleanup()).toMatch(/^0 /);
+  expect(fs.readdirSync(spare)).toEqual([]);
+  fs.rmSync(join(files, '../other'));
+  await start();
+  await expectAllWrites();
+});
+
 it('small snapshots and padded logs stay if another program has filled the volume', async () => {
-  for (const path of ['/0', '/1', '/2']) {
-    const server = await start(PURGES);
-    await using client = await connect(`127.0.0.1:${port}`);
-    await client.create(path);
-    await client.close();
-    await server.end('SIGTERM');
-  }
+  for (let round = 0; round < 3; round++) await run(1, Buffer.alloc(0));
   const before = fs.readdirSync(files).filter((name) => /^(snapshot|log)\./.test(name));
   fs.writeFileSync(join(files, '../other'), Buffer.alloc(freeBytes() - MIB));
   expect(cleanup()).toMatch(/^0 .*see what else fills the volume/s);
   expect(fs.readdirSync(files)).toEqual(expect.arrayContaining(before));
   await start(PURGES);
   await expectAllWrites();
-  expect(fs.readdirSync(files).filter((name) => name.startsWith('snapshot.')).length).toBeGreaterThanOrEqual(3);
+  expect(snapshots().length).toBeGreaterThanOrEqual(3);
 });
 
 it('after a crash has left the snapshot in the spare folder, a start fetches it, and refuses to do without', async () => {

@@ -53,6 +53,7 @@ it.each([
 
 it.each<Record<string, string>>([
   { PATH: '/bin', JAVA_TOOL_OPTIONS: '-Dfile.encoding=UTF-8 -XX:+UseSerialGC' },
+  { ZOO_SPARE_DIR: '/spare' },
   { JMXDISABLE: 'true', JMXPORT: '' },
   { ZOO_PORT: 'tcp://10.0.0.1:2181', ZOO_SERVICE_HOST: '10.0.0.1', ZOO_PORT_2181_TCP_PROTO: 'tcp' },
 ])('%j causes none', (environment) => expect(read(environment).warnings).toEqual([]));

@@ -45,7 +45,7 @@ const TABLE: readonly (readonly [names: readonly string[], Treatment])[] = [
   [['ZOO_LOG_DIR', 'ZOOPIDFILE', 'CLIENT_JVMFLAGS'], { kind: 'ofEnvironment' }],
   [['ZOO_LOG_LEVEL', 'ZOO_LOG_FORMAT', 'ZOO_MEMORY_LIMIT', 'NODE_OPTIONS'], { kind: 'ofEnvironment' }],
   [[...KEY_VARIABLES.keys(), ...LIST_VARIABLES, 'ZOO_MY_ID', 'ZOO_CONF_DIR'], { kind: 'ofEnvironment' }],
-  [['ZOO_IN_CONTAINER', 'ZOO_IGNORED_SIGNS'], { kind: 'ofEnvironment' }],
+  [['ZOO_IN_CONTAINER', 'ZOO_IGNORED_SIGNS', 'ZOO_SPARE_DIR'], { kind: 'ofEnvironment' }],
   [['JMXPORT', 'JMXHOSTNAME', 'JMXAUTH', 'JMXSSL', 'JMXLOG4J', 'JMXLOCALONLY'], withoutEffect(NO_JMX)],
   [['JMXDISABLE'], withoutEffect(NO_JMX, { inOrder: /^(?!false$)/ })],
   [['ZOO_LOG4J_PROP'], withoutEffect(OF_RUN_LOG)],

@@ -51,7 +51,12 @@ export async function cleanup(words: readonly string[]): Promise<void> {
   const logDisk = new FileDisk(versionFolder(dataLogDir));
   const snapshotDisk = new FileDisk(versionFolder(dataDir));
   await purge(logDisk, snapshotDisk, count);
-  const config = completeConfig({ dataDir, dataLogDir, clientPort: 0 });
+  const config = completeConfig({
+    dataDir,
+    dataLogDir,
+    clientPort: 0,
+    snapshotRetainCount: Math.min(count, 2 ** 31 - 1),
+  });
   if (!hasFullVolume(config) && snapshotAway(config) === undefined) return;
   if (await mayBeInUse(logDisk)) {
     const remedy = 'stop the server, and start zkserver with autopurge.purgeInterval=1';

@@ -168,7 +168,8 @@ async function bringBack(volume: Volume): Promise<void> {
     throw new StorageError('SNAPSHOT_UNREADABLE', what, { file });
   }
   await syncFolder(snapshotDisk);
-  await reclaim(volume);
+  // However small the other files are, the snapshot may need their room.
+  await reclaim({ ...volume, config: { ...config, snapshotRetainCount: 1 } });
   const unfinished = unfinishedSnapshotName(away.zxid);
   try {
     // The link is gone if the snapshot was damaged, and a new one has taken its name.

@@ -10,6 +10,8 @@ export interface Budget {
   /** The size at which a log file ends. A purge removes only whole files. */
   readonly fileBytes: number;
   readonly fitsSnapshot: boolean;
+  /** How much more room the next snapshot needs; 0 if it fits. */
+  readonly lackingBytes: number;
   /** A purge should not wait for its interval. */
   readonly isHalfFull: boolean;
   /** Old snapshots and logs take room that new ones need. */
@@ -50,6 +52,7 @@ export function budgetOf({ ofLog, ofSnapshots, snapshotBytes, writtenBytes }: Ne
     logBytes: Math.min(ofLog.freeBytes, isOneVolume ? left.freeBytes : Number.POSITIVE_INFINITY),
     fileBytes: Math.max(Math.floor(ofLog.freeBytes / 32), FILE_BYTES_MIN),
     fitsSnapshot: left.freeBytes >= 0,
+    lackingBytes: Math.max(-left.freeBytes, 0),
     isHalfFull: [ofLog, left].some(({ totalBytes, freeBytes }) => freeBytes < totalBytes / 2),
     // With less room for the log than half a snapshot, the disk would write hardly anything but snapshots.
     isShort: isTight || (isOneVolume && isFull(less(left, snapshotBytes / 2))),

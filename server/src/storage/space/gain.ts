@@ -1,18 +1,26 @@
 import type { Disk } from '../../ports.ts';
 import type { Folders } from '../history-change.ts';
-import { logsInOrder } from '../log-replay.ts';
+import { logsFrom, logsInOrder } from '../log-replay.ts';
 import { snapshotsIn } from '../snapshot-format.ts';
 
-/**
- * The most that a server can free: all logs, and all snapshots but one.
- * @throws when the folders can't be read
- */
-export function gainBytesOf({ logDisk, snapshotDisk }: Folders): number {
-  const ofLogs = logsInOrder(logDisk.list()).map((name) => usedBy(logDisk, name));
-  const ofSnapshots = snapshotsIn(snapshotDisk.list())
-    .slice(1)
-    .map(({ name }) => usedBy(snapshotDisk, name));
-  return [...ofLogs, ...ofSnapshots].reduce((sum, bytes) => sum + bytes, 0);
+/** What a server can free, if it keeps only one snapshot. */
+export interface Gain {
+  /** How many snapshots it gives up for that. */
+  readonly snapshots: number;
+  /** The older snapshots, and the logs that the newest doesn't need. */
+  readonly purgedBytes: number;
+  /** With the other logs, which only a snapshot of all transactions replaces. */
+  readonly replacedBytes: number;
+}
+
+/** @throws when the folders can't be read */
+export function gainOf({ logDisk, snapshotDisk }: Folders): Gain {
+  const [newest, ...older] = snapshotsIn(snapshotDisk.list());
+  const logs = logsInOrder(logDisk.list());
+  const bytesOf = (names: readonly string[]): number => names.reduce((sum, name) => sum + usedBy(logDisk, name), 0);
+  const replacedBytes = older.reduce((sum, { name }) => sum + usedBy(snapshotDisk, name), bytesOf(logs));
+  const needed = newest === undefined ? logs : logsFrom(logs, newest.zxid);
+  return { snapshots: older.length, purgedBytes: replacedBytes - bytesOf(needed), replacedBytes };
 }
 
 function usedBy(disk: Disk, name: string): number {

@@ -10,7 +10,7 @@ import type { Snapshots } from '../snapshots.ts';
 import { planned, type Step } from '../steps.ts';
 import type { LogRoom } from '../txn-log.ts';
 import { type Budget, budgetOf } from './budget.ts';
-import { gainBytesOf } from './gain.ts';
+import { gainOf } from './gain.ts';
 
 export interface RoomOptions extends Folders {
   readonly database: Database;
@@ -157,17 +157,22 @@ export class Room implements LogRoom {
     return despiteLearners && snapshots.purge({ done, isUrgent: true, despiteLearners });
   }
 
-  /** Whether room is tight, and the files that one snapshot could replace take enough of it to matter. */
+  /** Whether room is tight, and a snapshot would be worth writing if it had room elsewhere. */
   get isReclaimable(): boolean {
     const budget = this.#measure();
-    return budget?.isTight === true && this.#isWorthFreeing(budget);
+    return budget?.isTight === true && this.#isWorthFreeing({ ...budget, lackingBytes: 0 });
   }
 
-  #isWorthFreeing({ gainBytesMin }: Budget): boolean {
+  /** A gain must matter, unless the volume can hold only one snapshot anyway. */
+  #isWorthFreeing({ gainBytesMin, fitsSnapshot, lackingBytes }: Budget): boolean {
+    const { snapshots, database, snapshotDisk } = this.#options;
     try {
-      if (gainBytesOf(this.#options) >= gainBytesMin) return true;
+      const gain = gainOf(this.#options);
+      if (gain.snapshots === 0 && !fitsSnapshot) return true;
+      const canReplace = snapshots.newest === database.lastZxid || gain.purgedBytes >= lackingBytes;
+      if ((canReplace ? gain.replacedBytes : gain.purgedBytes) >= gainBytesMin) return true;
       this.#warnOnce(
-        `${this.#options.snapshotDisk.name}: room is short, and purges would free next to nothing: see what else fills the volume`,
+        `${snapshotDisk.name}: room is short, and purges would free next to nothing: see what else fills the volume`,
       );
     } catch (error) {
       this.#warnOnce(`the size of the files is unknown, so no snapshot is given up: ${toError(error).message}`);
