@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { basename, dirname, join } from 'node:path';
 import { printable, propertiesOfJvmFlags, toError, toServerId } from 'zookeeper-protocol-ts';
+import { NOT_SERVING } from '../../admin/server-view.ts';
 import { ALL_ADDRESSES, isAnyAddress, NO_CLIENT_PORT, type ServerConfig } from '../../config/config.ts';
 import { settingsOfProperties } from '../../config/settings.ts';
 import { readSslSettings } from '../../config/ssl-settings.ts';
@@ -30,8 +31,12 @@ export async function status(source: ConfigSource): Promise<number> {
       ? 'Client port not found.'
       : `Client port found: ${port}. Client address: ${host}. Client SSL: ${tls !== undefined}.`,
   );
-  const mode = await modeOf(config);
-  console.log(mode ?? 'Error contacting service. It is probably not running.');
+  const answer = await answerOf(config, PATIENCE_MS);
+  const mode = modeIn(answer);
+  console.log(mode ?? `Error contacting service. ${answer.problem ?? 'It is probably not running.'}`);
+  // The line above is that of zkServer.sh, and scripts look for it.
+  if (answer.text.includes(NOT_SERVING))
+    console.error('The server answers, but serves no clients. It probably has no quorum: see its log.');
   if (mode === undefined && server !== undefined) console.log(`${dataDir} is in use by ${server.description}.`);
   if (mode !== undefined && server === undefined) {
     console.error(`No known process uses ${dataDir}: this may be the answer of another server.`);
@@ -40,15 +45,27 @@ export async function status(source: ConfigSource): Promise<number> {
 }
 
 /** `Mode: standalone`, for example; undefined if nobody answers on the client port. */
-export async function modeOf(config: ServerConfig, patienceMs = PATIENCE_MS): Promise<string | undefined> {
-  const { port, tls, ...bound } = portToAsk(config);
-  if (!isKnown(port)) return undefined;
-  // Windows can't connect to a wildcard.
-  const host = isAnyAddress(bound.host) ? 'localhost' : bound.host;
-  const socket = tls === undefined ? connect({ host, port }) : await connectWithTls({ host, port }, tls);
-  if (socket === undefined) return undefined;
-  const mode = /^Mode: .*$/m.exec(await ask('srvr', socket, patienceMs))?.[0];
+export const modeOf = async (config: ServerConfig, patienceMs = PATIENCE_MS): Promise<string | undefined> =>
+  modeIn(await answerOf(config, patienceMs));
+
+interface Answer {
+  /** Empty if there is none. */
+  readonly text: string;
+  /** Why there is none, if the server may well be running. */
+  readonly problem?: string;
+}
+
+function modeIn({ text }: Answer): string | undefined {
+  const mode = /^Mode: .*$/m.exec(text)?.[0];
   return mode && printable(mode);
+}
+
+async function answerOf(config: ServerConfig, patienceMs: Millis): Promise<Answer> {
+  const { port, tls, ...bound } = portToAsk(config);
+  if (!isKnown(port)) return { text: '' };
+  // Windows can't connect to a wildcard.
+  const address = { host: isAnyAddress(bound.host) ? 'localhost' : bound.host, port };
+  return tls === undefined ? ask(connect(address), patienceMs) : askWithTls(address, tls, patienceMs);
 }
 
 /** 0 stands for a free port that no running server has noted. */
@@ -76,29 +93,44 @@ function formerAddress({ ensemble, serverId, configFile }: ServerConfig): Addres
 }
 
 /** Shows the certificate that CLIENT_JVMFLAGS names, as `zkServer.sh` does, or else the server's own. */
-async function connectWithTls(address: Address, ofServer: ServerTlsOptions): Promise<Socket | undefined> {
+async function askWithTls(address: Address, ofServer: ServerTlsOptions, patienceMs: Millis): Promise<Answer> {
   const [tls, { loadCredentials }] = await Promise.all([import('node:tls'), import('../tls/credentials.ts')]);
   try {
     const flags = settingsOfProperties(propertiesOfJvmFlags(process.env.CLIENT_JVMFLAGS ?? ''));
     const { keyStore = ofServer.keyStore } = readSslSettings(flags, 'ssl.');
-    const { secureContext } = loadCredentials('ssl', { keyStore });
+    const { secureContext, certificate } = loadCredentials('ssl', { keyStore });
     // It sends no secret, and the server's trust store need not cover the server's own certificate.
-    return tls.connect({ ...address, secureContext, rejectUnauthorized: false });
+    const socket = tls.connect({ ...address, secureContext, rejectUnauthorized: false });
+    const { text, isRefused } = await ask(socket, patienceMs);
+    if (!isRefused) return { text };
+    const closed = 'It runs, but has closed the connection: its log has the reason.';
+    if (ofServer.clientAuth === 'none') return { text, problem: closed };
+    const cause =
+      Date.parse(certificate.validTo) < Date.now()
+        ? `The certificate in ${keyStore?.location} expired on ${certificate.validTo}: renew it.`
+        : `It probably refuses the certificate in ${keyStore?.location}. Name one that ssl.trustStore covers: ` +
+          'CLIENT_JVMFLAGS=-Dzookeeper.ssl.keyStore.location=FILE';
+    return { text, problem: `${closed}\n${cause}` };
   } catch (error) {
     console.error(toError(error).message);
-    return undefined;
+    return { text: '', problem: 'It was not asked, because the key store does not load.' };
   }
 }
 
-/** The answer to a four-letter word; empty if there is none. */
-async function ask(word: string, socket: Socket, patienceMs: Millis): Promise<string> {
-  socket.setTimeout(patienceMs, () => socket.destroy());
+/** Sends `srvr`. `isRefused` says that the server has accepted the connection, and closed it without an answer. */
+async function ask(socket: Socket, patienceMs: Millis): Promise<Answer & { readonly isRefused: boolean }> {
+  let isAlive = false;
+  socket.once('connect', () => (isAlive = true));
+  socket.setTimeout(patienceMs, () => {
+    isAlive = false;
+    socket.destroy();
+  });
   const chunks: Buffer[] = [];
   socket.on('data', (bytes) => chunks.push(bytes));
   // After a connection error, return the bytes received so far.
   socket.on('error', () => undefined);
   const closed = new Promise((resolve) => socket.once('close', resolve));
-  socket.write(word);
+  socket.write('srvr');
   await closed;
-  return Buffer.concat(chunks).toString();
+  return { text: Buffer.concat(chunks).toString(), isRefused: isAlive && chunks.length === 0 };
 }
