@@ -224,3 +224,26 @@ tests:
           - exp_labels: { job: zookeeper, severity: warning }
             exp_annotations:
               summary: Less than 20 % of a data volume is free.
+  # Both certificates reach their limit after ten minutes, and are renewed after twenty.
+  - interval: 1m
+    input_series:
+      - { series: 'certificate_expiry_timestamp_seconds{job="zookeeper",port="client"}', values: 31536000x29 }
+      - { series: 'certificate_expiry_timestamp_seconds{job="zookeeper",port="quorum"}', values: 1815000x19 31536000x9 }
+      - { series: 'client_certificate_expiry_timestamp_seconds{job="zookeeper",subject="CN=app"}', values: 1210200x19 31536000x9 }
+    alert_rule_test:
+      - { alertname: ZooKeeperCertificateEndsSoon, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperCertificateEndsSoon
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: A certificate of the server ends within 21 days.
+      - { alertname: ZooKeeperCertificateEndsSoon, eval_time: 21m, exp_alerts: [] }
+      - { alertname: ZooKeeperClientCertificateEndsSoon, eval_time: 9m, exp_alerts: [] }
+      - alertname: ZooKeeperClientCertificateEndsSoon
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning, subject: CN=app }
+            exp_annotations:
+              summary: A client has connected with a certificate that ends within 14 days.
+      - { alertname: ZooKeeperClientCertificateEndsSoon, eval_time: 21m, exp_alerts: [] }

@@ -108,3 +108,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Less than 20 % of a data volume is free.
+      - alert: ZooKeeperCertificateEndsSoon
+        expr: min without (port) (certificate_expiry_timestamp_seconds) - time() < 21 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate of the server ends within 21 days.
+      - alert: ZooKeeperClientCertificateEndsSoon
+        expr: client_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A client has connected with a certificate that ends within 14 days.

@@ -40,6 +40,12 @@ function linesOfSet([name, { byKey }]: readonly [string, SummarySet]): string {
   return `# HELP ${name} ${name}\n# TYPE ${name} summary\n${samples.join('')}`;
 }
 
+/** A gauge with one sample for each value of its label. Without samples, it is left out. */
+export function labelledGauge(name: string, label: string, values: Iterable<readonly [string, number]>): string {
+  const samples = [...values].map(([key, value]) => `${name}{${label}="${labelValue(key)}",} ${double(value)}\n`);
+  return samples.length === 0 ? '' : `# HELP ${name} ${name}\n# TYPE ${name} gauge\n${samples.join('')}`;
+}
+
 /** A client chooses the key. Text that looks like an escape is escaped too, so that two keys never share a label. */
 const labelValue = (key: string): string =>
   printable(key.replace(/\\(?=u[\da-f]{4})/g, '\\u005c')).replace(/["\\]/g, '\\$&');

@@ -2,7 +2,7 @@ import { type Epoch, makeZxid, type ServerId, type SessionId, type Zxid } from '
 import type { ServerConfig } from '../config/config.ts';
 import type { Database } from '../database.ts';
 import type { Ensemble, Member } from '../ensemble.ts';
-import type { Machine, Millis } from '../ports.ts';
+import type { Machine, Millis, PeerCertificate } from '../ports.ts';
 import type { ConnectionStatistics } from './connection-statistics.ts';
 import type { LearnerStatistics } from './learner-statistics.ts';
 import type { ServerMetrics } from './metrics.ts';
@@ -150,6 +150,8 @@ export interface ConnectionView {
   readonly isWriting: boolean;
   /** Whether it uses TLS. */
   readonly isSecure?: boolean;
+  /** @internal What the client showed when it connected. */
+  readonly certificate?: PeerCertificate | undefined;
   readonly statistics: ConnectionStatistics;
 }
 

@@ -207,6 +207,11 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     return this.#stream.tls !== undefined;
   }
 
+  /** @internal */
+  get certificate(): ConnectionView['certificate'] {
+    return this.#stream.tls?.certificate;
+  }
+
   get remoteHost(): string {
     return this.#stream.remote.host;
   }

@@ -68,14 +68,17 @@ export async function startAdminServer(
 
 /** Serves the metrics until it is closed. @throws AdminServerError */
 export async function startPrometheus(
-  config: PrometheusConfig & Logging,
+  config: PrometheusConfig & Logging & { readonly moreMetrics?: () => string },
   view: () => ServerView,
   https?: HttpsGate,
 ): Promise<HttpEndpoint> {
   const route = ({ pathname }: URL): Answer | undefined => {
     if (pathname === READY_PATH) return readiness(view());
     if (pathname !== '/metrics') return undefined;
-    return { contentType: PROMETHEUS_CONTENT_TYPE, body: prometheusText(view(), config) };
+    return {
+      contentType: PROMETHEUS_CONTENT_TYPE,
+      body: prometheusText(view(), config) + (config.moreMetrics?.() ?? ''),
+    };
   };
   try {
     return await HttpEndpoint.listen({ ...config, idleTimeoutMs: PROMETHEUS_IDLE_MS }, route, https);

@@ -28,6 +28,7 @@ import { systemHash } from './system-hash.ts';
 import { SystemMachine } from './system-machine.ts';
 import { SystemRandom } from './system-random.ts';
 import { acceptTls, TcpNetwork } from './tcp.ts';
+import { certificateMetrics } from './tls/certificate-metrics.ts';
 import { TlsContexts } from './tls/tls-contexts.ts';
 import { SERVER_OPTIONS, warnOfUnknownOptions } from './unknown-options.ts';
 
@@ -193,14 +194,11 @@ export class ZooKeeperServer implements AsyncDisposable {
       const { tls: options, securePort } = prometheus;
       const demandedBy = 'metricsProvider.ssl.need.client.auth';
       const https = options && this.#httpsGate('prometheus', { options, allowsPlainText: false, demandedBy }, runLog);
-      this.#prometheus = await startPrometheus(
-        { ...prometheus, runLog },
-        view,
-        securePort === undefined ? https : undefined,
-      );
+      const endpoint = { ...prometheus, runLog, moreMetrics: () => certificateMetrics(this.#tls, view().connections) };
+      this.#prometheus = await startPrometheus(endpoint, view, securePort === undefined ? https : undefined);
       runLog.info(`metrics for Prometheus on ${textOf(this.#prometheus.address)}/metrics`);
       if (securePort === undefined) return;
-      this.#securePrometheus = await startPrometheus({ ...prometheus, port: securePort, runLog }, view, https);
+      this.#securePrometheus = await startPrometheus({ ...endpoint, port: securePort }, view, https);
       runLog.info(`metrics over HTTPS on ${textOf(this.#securePrometheus.address)}/metrics`);
     }
   }

@@ -1,3 +1,4 @@
+import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { ServerConfig } from '../../config/config.ts';
 import type { RunLog, TlsContextName } from '../../ports.ts';
@@ -49,6 +50,12 @@ export class TlsContexts {
   /** Whether the certificate of an HTTPS caller is an x509 identity. Only the clients' trust store can make it one. */
   isOfClient(socket: Socket): boolean {
     return (this.#contexts.get('identities') ?? this.#contexts.get('client'))?.trusts(socket) ?? false;
+  }
+
+  /** The certificate that each kind of port shows now. */
+  get certificates(): (readonly [Purpose, X509Certificate])[] {
+    const ofPorts = [...this.#contexts].filter(([purpose]) => purpose !== 'identities');
+    return ofPorts.map(([purpose, { credentials }]) => [purpose, credentials.current.certificate]);
   }
 
   async refresh(): Promise<void> {
