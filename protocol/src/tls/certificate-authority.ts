@@ -1,5 +1,5 @@
-/** Issues X.509 certificates (RFC 5280) for tests. The keys are ECDSA P-256, because an RSA key takes far longer to generate. */
-import { createHash, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
+/** Issues X.509 certificates (RFC 5280). The keys are ECDSA P-256, because an RSA key takes far longer to generate. */
+import { createHash, createPublicKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
 import { shareClasses } from '../copies.ts';
 import { encode, oid, sequence, Tag } from '../der.ts';
@@ -43,20 +43,32 @@ const Extension = {
 /** Tags that have their meaning only in a certificate. */
 const Field = { version: 0xa0, extensions: 0xa3, keyId: 0x80, dnsName: 0x82, ipAddress: 0x87 };
 
-/** A certificate authority for tests. Its key exists only in memory. */
+/** @inline */
+interface AuthorityOptions {
+  /** The common name. */
+  name?: string | undefined;
+  /** Without one, the authority signs its own certificate. */
+  issuer?: CertificateAuthority;
+  /** An ECDSA key as PEM; by default a new one. Authorities with the same name and key are interchangeable. */
+  key?: string | undefined;
+  /** The end of its own certificate. By default one year after now. */
+  notAfter?: Date | undefined;
+}
+
+/** A certificate authority. It stores nothing. */
 export class CertificateAuthority {
   /** Its own certificate, as PEM. */
   readonly cert: string;
-  readonly #keys = generateKeys();
+  readonly #keys: { readonly publicKey: Buffer; readonly privateKey: string };
   readonly #name: Buffer;
   readonly #root: string;
   readonly #intermediates: string;
 
-  /** @param options `name` is the common name. Without an `issuer`, the authority signs its own certificate. */
-  constructor({ name = 'Test CA', issuer }: { name?: string | undefined; issuer?: CertificateAuthority } = {}) {
+  constructor({ name = 'Test CA', issuer, key, notAfter }: AuthorityOptions = {}) {
+    this.#keys = key === undefined ? generateKeys() : { privateKey: key, publicKey: publicKeyOf(key) };
     this.#name = sequence(encode(Tag.set, toAttribute('CN', name)));
     const signsCertificatesAndCrls = encode(Tag.bitString, Buffer.of(1, 0x06));
-    this.cert = (issuer ?? this).#sign({ subject: this.#name }, this.#keys.publicKey, [
+    this.cert = (issuer ?? this).#sign({ subject: this.#name, notAfter }, this.#keys.publicKey, [
       toExtension(Extension.basicConstraints, sequence(TRUE), { isCritical: true }),
       toExtension(Extension.keyUsage, signsCertificatesAndCrls, { isCritical: true }),
     ]);
@@ -131,6 +143,8 @@ const generateKeys = () =>
     publicKeyEncoding: { type: 'spki', format: 'der' },
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
   });
+
+const publicKeyOf = (key: string): Buffer => createPublicKey(key).export({ type: 'spki', format: 'der' });
 
 const toKeyId = (publicKey: Buffer): Buffer => createHash('sha1').update(publicKey).digest();
 

@@ -2,6 +2,7 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readProperties } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../../config/config.ts';
+import { toPropertyValue } from '../../config/values.ts';
 import type { FolderKey } from '../../config/zoo-cfg.ts';
 
 /**
@@ -22,7 +23,7 @@ export class FolderChoice {
   choose(key: FolderKey, name: string): { readonly folder: string; readonly warning?: string } {
     const ofOriginal = readProperties(this.#inLatin1).findLast((line) => line.key === key)?.value ?? name;
     if (ofOriginal === name) return { folder: name };
-    const remedy = `write it as ${escaped(name)}, which means the same in any encoding`;
+    const remedy = `write it as ${toPropertyValue(name)}, which means the same in any encoding`;
     if (!isUsed(name)) {
       if (isUsed(ofOriginal) || canBeMade(ofOriginal)) {
         const warning = `${ofOriginal} is opened, as by Apache ZooKeeper, which reads ISO-8859-1; if ${name} is meant, ${remedy}`;
@@ -30,7 +31,9 @@ export class FolderChoice {
       }
     } else if (isUsed(ofOriginal)) {
       const both = `both ${name} and ${ofOriginal} hold data; the name is in UTF-8, and Apache ZooKeeper reads ISO-8859-1`;
-      throw new ConfigError(`${this.#file}: ${key}: ${both}: ${escaped(name)} or ${escaped(ofOriginal)} says which`);
+      throw new ConfigError(
+        `${this.#file}: ${key}: ${both}: ${toPropertyValue(name)} or ${toPropertyValue(ofOriginal)} says which`,
+      );
     }
     return { folder: name, warning: `Apache ZooKeeper reads ISO-8859-1, and would open ${ofOriginal}: ${remedy}` };
   }
@@ -50,7 +53,3 @@ function canBeMade(folder: string): boolean {
     return false;
   }
 }
-
-/** Escapes a name for a Java properties file. */
-const escaped = (name: string): string =>
-  name.replace(/[\\]/g, '\\\\').replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);

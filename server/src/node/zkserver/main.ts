@@ -4,6 +4,7 @@ import { FULL_VERSION } from '../../admin/version.ts';
 import { ConfigError } from '../../config/config.ts';
 import type { HttpHandler } from '../http/http-handler.ts';
 import { FOREGROUND } from '../lock/pid-file.ts';
+import { backup } from './backup.ts';
 import { cleanup } from './cleanup.ts';
 import { CONFIG_FLAGS, type ConfigArguments, findConfig, lackOf } from './config-source.ts';
 import { printCommand, start, stop } from './daemon.ts';
@@ -20,6 +21,8 @@ import { type ConfigSource, ENVIRONMENT, readConfig } from './zoo-cfg-file.ts';
  */
 
 const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print-cmd|version} [zoo.cfg]
+       zkserver setup [--out FOLDER] [--client NAME]... HOST...
+       zkserver backup --to FOLDER --login FILE [--keep COUNT] [zoo.cfg]
        zkserver initialize [--configfile=zoo.cfg] [--myid=N] [--force]
        zkserver cleanup [--configfile=zoo.cfg | dataLogDir [snapDir]] -n COUNT
        zkserver recover [--from BACKUP] [--accept-loss] [--members LIST] [--token-floor N] [zoo.cfg]
@@ -28,6 +31,8 @@ const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print
   stop, restart     ask the server to end, and wait for it
   status            asks the server for its mode
   print-cmd         prints what start runs
+  setup             writes the files of a secured ensemble; a second run renews its certificates
+  backup            saves and checks a backup of a running server, and removes the old ones
   initialize        prepares the folders of a new server; --force deletes the data in them
   cleanup           keeps the newest COUNT snapshots and their logs, and removes the older ones
   recover           makes a new ensemble of a stopped server's data, or of a backup
@@ -103,8 +108,11 @@ async function restart(source: ConfigSource): Promise<number> {
   return stopped === ExitCode.OK ? start(source) : stopped;
 }
 
+/** Loaded on demand, because a server without TLS must not load the code for certificates. */
+const setup = async (words: readonly string[]): Promise<void> => (await import('../setup/setup.ts')).setup(words);
+
 /** Like Apache ZooKeeper's scripts for the folders, these exit with 1 on any failure. */
-const FOLDER_TOOLS = new Map(Object.entries({ initialize, cleanup, recover }));
+const FOLDER_TOOLS = new Map(Object.entries({ setup, backup, initialize, cleanup, recover }));
 
 /** Commands about a server in another process. */
 const ON_A_SERVER: ReadonlyMap<string, (source: ConfigSource) => Promise<number>> = new Map([

@@ -10,7 +10,7 @@ import {
   textOfSettings,
 } from '../../config/image-variables.ts';
 import type { HeapFlag } from '../../config/scripts/start-scripts.ts';
-import { type Setting, settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
+import { badSetting, type Setting, settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
 import {
   type CommandSources,
   type FolderKey,
@@ -52,10 +52,9 @@ export async function readConfig(source: ConfigSource, { skipsSasl = false } = {
 
 /** @throws ConfigError */
 export async function readZooCfg(file: string, { skipsSasl = false } = {}): Promise<Configuration> {
-  const { text, inLatin1 } = read(file);
-  const folders = new FolderChoice(file, inLatin1);
+  const { text, settings, folders } = readSettings(file);
   const parsed = await parse(
-    { zooCfg: file, text, settings: settingsOfFile(text, file), idSources: idSourcesOf },
+    { zooCfg: file, text, settings, idSources: idSourcesOf },
     { skipsSasl, chooseFolder: (key, name) => folders.choose(key, name) },
   );
   if (parsed.places.has('dynamicConfigFile') && !parsed.config.reconfigEnabled) requireNoChange(file);
@@ -112,6 +111,23 @@ async function parse(
   return { ...parsed, warnings: [...warnings, ...parsed.warnings], heapFlags };
 }
 
+const PATH_KEYS = /^data(Log)?Dir$|Store\.(location|keyLocation|passwordPath)$/;
+
+/** With `relativeToConfig=true`, the file's folder can be moved, and the commands work from any other folder. */
+function readSettings(file: string): Pick<Lines, 'text' | 'settings'> & { readonly folders: FolderChoice } {
+  const { text, inLatin1 } = read(file);
+  const all = settingsOfFile(text, file);
+  const flag = all.find(({ key }) => key === 'relativeToConfig');
+  const settings = all.filter((each) => each !== flag);
+  if (flag === undefined || /^false$/i.test(flag.value))
+    return { text, settings, folders: new FolderChoice(file, inLatin1) };
+  if (!/^true$/i.test(flag.value)) throw badSetting(flag, 'must be true or false');
+  const resolved = settings.map((each) =>
+    PATH_KEYS.test(each.key) && each.value !== '' ? { ...each, value: resolve(dirname(file), each.value) } : each,
+  );
+  return { text, settings: resolved, folders: new FolderChoice(file) };
+}
+
 function read(file: string): ConfigText {
   try {
     return decodeConfig(readFileSync(file));
@@ -161,9 +177,9 @@ export function readFolders({ file, flags }: ConfigSource): Record<FolderKey, st
 }
 
 function folderIn(file: string, wanted: FolderKey): string | undefined {
-  const { text, inLatin1 } = read(file);
-  const name = settingsOfFile(text, file).find(({ key }) => key === wanted)?.value;
-  return name && new FolderChoice(file, inLatin1).choose(wanted, name).folder;
+  const { settings, folders } = readSettings(file);
+  const name = settings.find(({ key }) => key === wanted)?.value;
+  return name && folders.choose(wanted, name).folder;
 }
 
 /** In the data folder, or where ZOOPIDFILE says. */

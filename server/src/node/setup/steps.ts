@@ -1,0 +1,69 @@
+/** What `zkserver setup` tells the operator to do. Each line with five spaces in front is a command. */
+import { isAbsolute, join } from 'node:path';
+import { HOME } from './install-script.ts';
+import { APPLICATION, connectStringOf, folderOf, isLocal, OPERATOR, type Plan } from './plan.ts';
+
+export function firstSteps(out: string, plan: Plan): string {
+  const [servers, settings] = [quoted(connectStringOf(plan)), pathIn(out, OPERATOR, 'client.properties')];
+  return `${plan.hosts.every(isLocal) ? startHere(out, plan) : startOnMachines(out, plan)}
+3. Copy the application's folder into your project. Its program leads until Ctrl-C:
+     node ${pathIn(out, APPLICATION, 'main.mjs')}
+
+Keep ${pathIn(out, OPERATOR)} safe: it can issue certificates, and a renewal needs it. To see the data:
+     npx zkcli -server ${servers} -client-configuration ${settings} ls /
+     npx zkconsole ${servers} --client-configuration ${settings}`;
+}
+
+function startOnMachines(out: string, plan: Plan): string {
+  const check = `sudo zkserver status ${HOME}/zoo.cfg && sudo systemctl start zkserver-backup`;
+  return `Each machine needs systemd, Node, and this package for all users (sudo npm install --global TARBALL).
+Open port 2281 to the clients, and 2888 and 3888 between the machines.
+
+1. Start the members:
+${installing(out, plan, ' --new')}
+2. After a few seconds, check each one, and take its first backup:
+${commands(plan.hosts.map((host) => `ssh -t ${host} '${check}'`))}`;
+}
+
+/** A machine can have only one installed member, so those on the loopback run in their folders. */
+function startHere(out: string, { hosts }: Plan): string {
+  const files = hosts.map((host) => pathIn(out, folderOf(host), 'zoo.cfg'));
+  const start = (file: string, at: number) =>
+    `npx zkserver initialize --configfile ${file} --myid ${at + 1} && npx zkserver start ${file}`;
+  return `These steps are a trial on this machine, without backups or a start after a reboot.
+
+1. Start the members. Later, "zkserver stop" ends them:
+${commands(files.map(start))}
+2. After a few seconds, check each one:
+${commands(files.map((file) => `npx zkserver status ${file}`))}`;
+}
+
+export function renewalSteps(out: string, plan: Plan): string {
+  const ofMembers = plan.hosts.every(isLocal)
+    ? 'Members that run in these folders load their certificates by themselves. For an installed one, run install.sh again.'
+    : `Install the members' folders. The servers keep running:
+${installing(out, plan, '')}
+   Add --new only if this ensemble has never run.`;
+  return `The earlier certificates stay valid until they end. A new client needs only step 2.
+
+1. ${ofMembers}
+2. Give each application its folder: ${plan.clients.map((name) => pathIn(out, name)).join(', ')}`;
+}
+
+const installing = (out: string, { hosts }: Plan, flags: string): string =>
+  commands(
+    hosts.map((host) => {
+      const [folder, target] = [folderOf(host), quoted(host.includes(':') ? `[${host}]:` : `${host}:`)];
+      return `scp -r ${pathIn(out, folder)} ${target} && ssh -t ${host} sudo sh ${folder}/install.sh${flags}`;
+    }),
+  );
+
+const commands = (lines: readonly string[]): string => lines.map((line) => `     ${line}`).join('\n');
+
+/** No command may take the path for a flag, nor scp for a host. */
+function pathIn(...parts: readonly string[]): string {
+  const path = join(...parts);
+  return quoted(!isAbsolute(path) && /^-|:/.test(path) ? `./${path}` : path);
+}
+
+const quoted = (word: string): string => (/^[\w./:,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
