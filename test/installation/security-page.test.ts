@@ -5,42 +5,47 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, inject, it } from 'vitest';
+import { expect, inject, it, onTestFinished } from 'vitest';
 import { blocksOf } from '../support/manual/blocks.fixture.ts';
-import { freePorts } from '../support/process/free-ports.fixture.ts';
 import { root, run, write } from '../support/process/user.fixture.ts';
+import { useFreePorts } from '../support/server/set-up.fixture.ts';
 
 const folder = inject('folder');
 const page = await readFile(join(root, 'docs/operate/security.md'), 'utf8');
 
-it('the steps lead to a secured ensemble', async () => {
-  const steps = blocksOf('sh', page);
-  const stop = steps.pop();
-  const checks = `
-    sed s/admin.pem/app.pem/ admin.properties > app.properties
-    npx zkcli -server $SERVERS -client-configuration app.properties -waitforconnection set /billing x || true
-    npx zkcli -server $SERVERS ls / || true
-    grep -rlF "$BILLING_PASSWORD" . | sed 's/^/password in /'`;
-  const script = `stop() {\n${stop}}\ntrap 'set +e; stop' EXIT\n${steps.join('')}${checks}`;
-  const port = /\b(22|28|38)8[123]\b/g;
-  const written = [...new Set(script.match(port))];
-  const free = await freePorts(written.length);
-  const cwd = await write(join(folder, 'security-steps'), {
-    'steps.sh': script.replace(port, (each) => String(free[written.indexOf(each)])),
-  });
+it('the steps keep another application out of a queue, and out of the root', async () => {
+  const [program] = blocksOf('ts', page);
+  const cwd = await write(join(folder, 'security-steps'), { 'billing.mjs': program });
   // If a command is missing, npx must not fetch a package of that name.
-  const output = await run('bash', ['-e', 'steps.sh'], {
-    cwd,
-    env: { npm_config_offline: 'true', npm_config_yes: 'false' },
-  });
-  expect(output).toContain('x509: CN=admin,O=Acme');
-  expect(output).toContain('NO_AUTH\n');
-  expect(output).toMatch(
-    /This connection is .*x509:CN=app,O=Acme.*; the ACL of \/billing is sasl:billing:cdrwa and x509:CN=app,O=Acme:r\n/,
+  const env = { npm_config_offline: 'true', npm_config_yes: 'false' };
+  const type = (script: string) => run('bash', ['-ec', script], { cwd, env });
+  const steps = await type('npx zkserver setup localhost');
+  const withFreePorts = await useFreePorts(join(cwd, 'ensemble'));
+  onTestFinished(async () => void (await type('npx zkserver stop ensemble/localhost/zoo.cfg')));
+  await type(String(steps.match(/npx zkserver initialize.*/)));
+  await type(blocksOf('sh', page).join(''));
+  const server = withFreePorts('localhost:2281');
+  await write(cwd, { 'ensemble/billing/connect-string': server });
+  await type('node billing.mjs');
+
+  const as = (name: string, commands: readonly string[]) =>
+    type(`cd ensemble/${name}; printf '${commands.join('\\n')}\\n' |
+      npx zkcli -server ${server} -client-configuration client.properties -waitforconnection || true`);
+  const paths = (await as('operator', ['ls -R /billing'])).match(/^\/billing.*/gm);
+  expect(paths.length).toBeGreaterThan(3);
+  const reads = paths.map((path) => `get ${path}`);
+  expect(await as('billing', reads)).toContain('"order":17');
+  const refused = [
+    ...reads,
+    ...['', '/zookeeper', '/zookeeper/quota', '/billing/invoices'].map((path) => `create ${path}/x`),
+  ];
+  const output = await as('application', refused);
+  expect(output.match(/Insufficient permission/g), output).toHaveLength(refused.length);
+  expect(output).toMatch(/This connection is .*x509:CN=application.*; the ACL of \/ is world:anyone:r\n/);
+  expect(await type(`npx zkcli -server ${server} ls / || true`)).toContain('does this port want TLS?');
+  expect(await type('grep -rlF "$(cut -d : -f 2 ensemble/localhost/backup.login)" .')).toBe(
+    './ensemble/localhost/backup.login\n',
   );
-  expect(output).toContain('does this port want TLS?');
-  expect(output.match(/^password in .*/gm)).toEqual(['password in ./jaas.conf']);
-  expect(output.match(/STOPPED/g)).toHaveLength(3);
 });
 
 it('the example for tests runs, also as a bundle', async () => {

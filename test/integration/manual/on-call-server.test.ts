@@ -1,5 +1,6 @@
 /** Plays each symptom of a server in docs/operate/on-call.md, and compares the lines of the page with the real ones. */
 // @module-tag long
+
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,6 +16,7 @@ import {
 import { TextRunLog } from '../../../server/src/node/run-log.ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';
+import { authority, inDays, writeStores } from '../../support/server/tls.fixture.ts';
 import { OMITTED, PUBLISHED } from '../server/dashboard-metrics.fixture.ts';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
@@ -92,6 +94,14 @@ async function startEnsemble() {
   return { leader, follower, other, settings, idOf: (server: ZooKeeperServer) => all.indexOf(server) + 1 };
 }
 
+/** Of a server with one client. They share a certificate. */
+async function metricsWithTls(notAfter: Date): Promise<string> {
+  const tls = authority.issue({ subject: 'CN=both', hosts: ['127.0.0.1'], notAfter });
+  const server = await start(['client.portUnification=true', ...writeStores(folder, 'ssl', tls)], 4);
+  await using _client = await connect(server.connectString, { tls });
+  return await metrics(server);
+}
+
 const untilLogged = (fields: object) => expect.poll(() => entries).toContainEqual(expect.objectContaining(fields));
 
 const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
@@ -160,6 +170,13 @@ const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
     await RawConnection.withSession(server.address.port);
     expect(await metric(server, 'fsynctime_count')).toBeGreaterThan(0);
   },
+  'A certificate ends soon': async () => {
+    const notAfter = inDays(5);
+    const page = await metricsWithTls(notAfter);
+    const end = Math.floor(Number(notAfter) / 1000);
+    expect(page).toContain(`\ncertificate_expiry_timestamp_seconds{port="client",} ${end}.0`);
+    expect(page).toContain(`\nclient_certificate_expiry_timestamp_seconds{subject="CN=both",} ${end}.0`);
+  },
   'Clients are rejected': async () => {
     const server = await start(['maxClientCnxns=1']);
     await RawConnection.withSession(server.address.port);
@@ -218,7 +235,7 @@ test('an ensemble counts its work, in the metrics of the public dashboard and of
   expect(pages).toContain('write_per_namespace_sum{key="app",} 9.0');
   expect(pages).toContain('read_per_namespace_sum{key="app",} 77.0');
 
-  const names = new Set(pages.match(/^\w+/gm));
+  const names = new Set(`${pages}\n${await metricsWithTls(inDays(99))}`.match(/^\w+/gm));
   const ofAlerts = read('monitoring/server-alerts.yml').match(/(?<=expr:.*)\b[a-z]+_\w+/g) ?? [];
   expect(ofAlerts).toContain('election_time_count');
   expect([...PUBLISHED, ...ofAlerts].filter((name) => !names.has(name))).toEqual([]);

@@ -1,5 +1,5 @@
 /** Checks the names that `zkserver setup` is given. They end up in file names, settings, certificates and shell commands. */
-import { isIP, isIPv4, isIPv6 } from 'node:net';
+import { isIPv4, isIPv6 } from 'node:net';
 import { printable } from 'zookeeper-protocol-ts';
 import { textOf } from '../../ports.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
@@ -58,7 +58,8 @@ function toHost(text: string): string {
   // Resolvers take a name that ends in a number for an address.
   const isName =
     host.length <= 253 && host.split('.').every((label) => LABEL.test(label)) && !/(^|\.)(\d+|0x[\da-f]+)$/i.test(host);
-  if (isName || (isIP(host) !== 0 && !/^(0\.0\.0\.0|::|::ffff:.*|.*%.*)$/.test(host))) return host.toLowerCase();
+  const isAddress = (isV6 || isIPv4(text)) && !/^(0\.0\.0\.0|::|::ffff:.*)$/.test(host);
+  if (isName || isAddress) return host.toLowerCase();
   throw new ToolError(
     `"${printable(text)}" is not the name or address of a machine. Write zk1.example or 10.0.0.1, without a port, and spaces between the hosts`,
   );

@@ -1,0 +1,100 @@
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { freePort } from '../../support/process/free-ports.fixture.ts';
+import { ConfiguredServer } from '../server/configured-servers.fixture.ts';
+import { loseData, zkserver } from './folder-tools.fixture.ts';
+
+async function prepare() {
+  const port = await freePort();
+  const server = await ConfiguredServer.alone(
+    ...[`admin.serverPort=${port}`, 'admin.snapshot.enabled=true', 'admin.rateLimiterIntervalInMS=0'],
+    'DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=',
+  );
+  await (await (await server.start()).connect()).create('/saved');
+  const [folder, login] = ['backups', 'login'].map((name) => join(server.folder, name));
+  fs.writeFileSync(login, '\ufeffsuper:test\r\n');
+  const backup = (keep = '1') => zkserver('backup', '--to', folder, '--login', login, '--keep', keep, server.zooCfg);
+  const [, first] = /^0 saved (.*): 6 znodes/.exec(await backup());
+  const list = () =>
+    fs
+      .readdirSync(folder)
+      .sort()
+      .map((name) => join(folder, name));
+  return { server, port, folder, login, backup, first, list };
+}
+
+it('backup saves a private file that recover accepts', async () => {
+  const { server, first } = await prepare();
+  expect(fs.statSync(first).mode & 0o077).toBe(0);
+  await server.stop();
+  loseData(server);
+  expect(await zkserver('recover', '--from', first, server.zooCfg)).toMatch(/^0 /);
+  expect(await (await server.start()).names()).toEqual(['saved']);
+});
+
+it('backup removes only its own old files, and keeps the new one if the clock has gone back', async () => {
+  const { folder, backup, first, list } = await prepare();
+  const [future, foreign] = [join(folder, 'backup-29990101T000000.000Z'), join(folder, 'backup-of-mine')];
+  for (const file of [future, foreign, `${first}.unchecked`, join(folder, 'backup-20000101T000000.000Z')])
+    fs.writeFileSync(file, '');
+  const saved = async (keep) => /^0 saved (.*): /.exec(await backup(keep))[1];
+  expect([first, await saved('3'), future, foreign]).toEqual(list());
+  expect([await saved('1'), foreign]).toEqual(list());
+});
+
+/** Puts another program on the AdminServer's port. */
+const answering =
+  (answer) =>
+  async ({ server, port, first }) => {
+    await server.stop();
+    const other = createServer((_, response) => answer(response, fs.readFileSync(first)));
+    onTestFinished(() => void other.close().closeAllConnections());
+    await once(other.listen(port, '127.0.0.1'), 'listening');
+  };
+const announce = (response, length) => response.writeHead(200, { last_zxid: '0x1', 'content-length': length });
+const withSetting =
+  (line) =>
+  ({ server }) => {
+    fs.appendFileSync(server.zooCfg, line);
+    return server.start();
+  };
+
+it.each([
+  ['the server is down', ({ server }) => server.stop(), 'Is the server running'],
+  ['the password is wrong', ({ login }) => fs.writeFileSync(login, 'super:wrong'), 'refuses the login'],
+  ['the login is malformed', ({ login }) => fs.writeFileSync(login, 'test'), 'user:password'],
+  ['backups are turned off', withSetting('admin.snapshot.enabled=false'), 'set admin.snapshot.enabled=true'],
+  ['there is no AdminServer', withSetting('admin.enableServer=false'), 'needs the AdminServer'],
+  ['another program has the port', answering((response) => response.end('hello')), 'another program'],
+  [
+    'the file is damaged',
+    answering((response, bytes) =>
+      announce(response, bytes.length).end(bytes.fill('X', bytes.indexOf('saved'), bytes.indexOf('saved') + 1)),
+    ),
+    'the received file',
+  ],
+  [
+    'the server dies halfway',
+    answering((response, bytes) => announce(response, bytes.length).write('ZKSN', () => response.destroy())),
+    'no new backup',
+  ],
+  [
+    'the volume is short of room',
+    answering((response) => announce(response, 2 ** 52).flushHeaders()),
+    'room that the server needs',
+  ],
+])('backup fails, and keeps the earlier one, if %s', async (_, harm, message) => {
+  const scene = await prepare();
+  await harm(scene);
+  expect(await scene.backup()).toMatch(new RegExp(`^1 .*${message}`));
+  expect(scene.list()).toEqual([scene.first]);
+});
+
+it('backup refuses to keep none', async () => {
+  const { backup, first, list } = await prepare();
+  for (const keep of ['0', '', '1.5', 'all']) expect(await backup(keep)).toMatch(/^1 --keep must be/);
+  expect(list()).toEqual([first]);
+});
