@@ -31,6 +31,7 @@ it('the steps keep another application out of a queue, and out of the root', asy
   const as = (name: string, commands: readonly string[]) =>
     type(`cd ensemble/${name}; printf '${commands.join('\\n')}\\n' |
       npx zkcli -server ${server} -client-configuration client.properties -waitforconnection || true`);
+  expect(await as('application', ['create /application/own'])).toContain('Created');
   const paths = (await as('operator', ['ls -R /billing'])).match(/^\/billing.*/gm);
   expect(paths.length).toBeGreaterThan(3);
   const reads = paths.map((path) => `get ${path}`);

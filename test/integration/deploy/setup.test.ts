@@ -22,14 +22,14 @@ const ofManual = (title) => blocksOf('sh', section(title))[0].trim();
 const commandsIn = (output, pattern) => output.match(/(?<=^ {5}).*/gm).filter((line) => pattern.test(line));
 
 /** The lines of the written program that connect, and then others. */
-const program = (name, code, out = 'ensemble') => `
-sed '/^lead(/d' ${out}/application/main.mjs > ${out}/application/${name}.mjs
-cat >> ${out}/application/${name}.mjs <<'END'
+const program = (name, code) => `
+sed '/^lead(/d' ensemble/application/main.mjs > ensemble/application/${name}.mjs
+cat >> ensemble/application/${name}.mjs <<'END'
 ${code}
 END
 `;
-const call = (code, out = 'ensemble') =>
-  machines.type(`${program('call', `${code}; await client.close();`, out)} node ${out}/application/call.mjs`);
+const call = (code) =>
+  machines.type(`${program('call', `${code}; await client.close();`)} node ensemble/application/call.mjs`);
 
 const FILL = `const { CREATOR_ALL_ACL, JobQueue } = await import('curator-ts');
   for (let n = 0; n < 50; n++) await new JobQueue(client, '/shop/jobs').add({ n });
@@ -80,6 +80,26 @@ async function expectToLead(steps) {
   return application;
 }
 
+/** Starts the console as printed, and makes the calls of its page. @returns the text of a znode */
+async function consoleShows(steps, path) {
+  const running = await machines.launch(`node_modules/.bin/${commandsIn(steps, /zkconsole/)[0].replace('npx ', '')}`);
+  await expect.poll(running.output).toContain('?token=');
+  const [, url, token] = /(http\S+)\?token=(\w+)/.exec(running.output());
+  const post = async (name, body) => {
+    const json = JSON.stringify({ page: 'page', ensemble: 0, ...body });
+    return JSON.parse(
+      await machines.type(`curl -s -H 'authorization: token ${token}' --json '${json}' ${url}api/${name}`),
+    );
+  };
+  const { user, ensembles } = await post('hello', {});
+  const read = async () =>
+    (await post('poll', { user, ensembles, queries: [{ open: [], selected: path }] }))[0]?.selected?.value;
+  await expect.poll(read).toBeDefined();
+  const { base64 } = await read();
+  await running.end();
+  return atob(base64);
+}
+
 describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'], whyNoNamespaces()))(
   'zkserver setup',
   { timeout },
@@ -97,14 +117,15 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       expect(steps).toContain(ofManual('Start the members'));
       expect((await typeAll(commandsIn(steps, /^ssh/))).match(/^(Mode|saved)/gm)).toHaveLength(6);
       const application = await expectToLead(steps);
-      expect(await typeAll(commandsIn(steps, /^npx zkcli/))).toContain('[example, zookeeper]');
+      expect(await typeAll(commandsIn(steps, /^npx zkcli/))).toContain('[application, zookeeper]');
+      expect(await consoleShows(steps, '/zookeeper/config')).toContain('server.3=zk3.example');
       const [first] = HOSTS;
       expect(await on(first, 'sudo systemd-analyze verify /etc/systemd/system/zkserver*')).toBe('');
       expect(await on(first, 'cd /etc/systemd/system; ls -d *.wants/zk*')).toBe(
         'multi-user.target.wants/zkserver.service\ntimers.target.wants/zkserver-backup.timer\n',
       );
       expect(await on(first, 'ps -o user= -p $(cat /run/zkserver.service.pid)')).toBe('zkserver\n');
-      expect(await on(first, `grep -rlsE "PRIVATE KEY|^backup:|example/leader" ${HOME} || true`)).toBe('');
+      expect(await on(first, `grep -rlsE "PRIVATE KEY|^backup:|application/example" ${HOME} || true`)).toBe('');
       const open = (await on(first, 'ss -Hltn')).match(/\S+:\d+/g).filter((each) => !/:[23]888$/.test(each));
       expect(open.sort()).toEqual(['*:2281', '127.0.0.1:7000', '127.0.0.1:8080']);
       expect(await on(first, 'curl -s 127.0.0.1:8080/ready')).toMatch(/^ready/);
@@ -151,12 +172,20 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       const data = await call(DUMP);
       expect(data.split('\n').length).toBeGreaterThan(50);
 
+      await on('zk2.example', `sudo rm -r ${HOME}`);
+      await machines.type(ofManual('Replace a lost disk'));
+      await untilServing(HOSTS);
+      expect(await on('zk2.example', `sudo ls ${HOME}/data/version-2`)).toContain('currentEpoch');
       await machines.boot('zk2.example');
       await machines.type(ofManual('Replace a lost disk'));
       await untilServing(HOSTS);
       await machines.type('echo zk2.example:2281 > ensemble/application/connect-string');
       expect(await call(DUMP)).toBe(data);
 
+      await expect(machines.type(`echo earlier > backup; ${ofManual('Backups')}`)).rejects.toThrow(
+        'file: there is no backup',
+      );
+      expect(await machines.type('cat backup')).toBe('earlier\n');
       await on('zk1.example', 'sudo systemctl start zkserver-backup');
       await machines.type(ofManual('Backups'));
       await bootAll(HOSTS);
@@ -182,14 +211,14 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       const installWrong = () => on('zk1.example', 'sudo sh zk2.example/install.sh');
       await expect(installWrong()).rejects.toThrow('This folder is for server 2');
 
-      const next = await machines.type(`npx zkserver setup --out next ${addresses.join(' ')}`);
+      const next = await machines.type(`mv ensemble former; npx zkserver setup ${addresses.join(' ')}`);
       const installing = commandsIn(next, /^scp/).map((line) => line.replace(' --new', ''));
       await expect(typeAll(installing)).rejects.toThrow(`${HOME}/member says server 1 of ensemble`);
       for (const host of HOSTS) await on(host, /`(sudo .*?)`/.exec(section('Replace the authorities, or a host'))[1]);
       await expect(installWrong()).rejects.toThrow('myid has another number');
       await typeAll(installing);
       await untilServing(HOSTS);
-      expect(await call(DUMP, 'next')).toBe(data);
+      expect(await call(DUMP)).toBe(data);
       await typeAll(commandsIn(next, /^ssh/));
     });
 
@@ -205,6 +234,26 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       await untilServing([host]);
       await typeAll(commandsIn(steps, /^(ssh|npx zkcli)/));
       await expectToLead(steps);
+    });
+
+    it('reports a server that fails, and starts one after root has written its files', async () => {
+      const [host] = HOSTS;
+      await startMachines([host]);
+      const installing = commandsIn(await machines.type(`npx zkserver setup ${host}`), /^scp/);
+      await machines.type(`sed -i s/httpPort=7000/httpPort=2281/ ensemble/${host}/zoo.cfg`);
+      await expect(typeAll(installing)).rejects.toThrow('The server has failed');
+      await machines.type(
+        `cd ensemble/${host}; sed -i s/httpPort=2281/httpPort=7001/ zoo.cfg; echo ZK_SERVER_HEAP=512 > java.env`,
+      );
+      expect(await typeAll(installing)).toContain('zoo.cfg has changed');
+      await call("await client.create('/kept')");
+      expect(await on(host, 'curl -s 127.0.0.1:7001/metrics')).toContain(`memory_limit_bytes ${512 * 2 ** 20}`);
+      await on(
+        host,
+        `sudo systemctl stop zkserver && sudo zkserver recover ${HOME}/zoo.cfg && sudo systemctl start zkserver`,
+      );
+      await untilServing([host]);
+      await call("await client.getData('/kept')");
     });
 
     it('runs a trial of five members without root', async () => {

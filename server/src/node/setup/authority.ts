@@ -61,7 +61,7 @@ export class Authority {
       return authority;
     } catch (error) {
       throw new ToolError(
-        `the authority ${file} can't be used: ${toError(error).message}. Restore it, or choose another --out for new authorities`,
+        `the authority ${file} can't be used: ${toError(error).message}. Restore it, or move the whole folder away to get new authorities`,
       );
     }
   }

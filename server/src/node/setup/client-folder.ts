@@ -8,7 +8,7 @@ import { connectStringOf, OPERATOR, type Plan } from './plan.ts';
 export const applicationFolder = (name: string, plan: Plan, authorities: Authorities): Files => ({
   ...clientFiles(name, plan, authorities),
   'client.properties': properties((file) => file),
-  'main.mjs': PROGRAM,
+  'main.mjs': program(name),
 });
 
 /** The operator's folder, without the authorities. It stays in its place, and is used from other working folders. */
@@ -23,7 +23,9 @@ const clientFiles = (name: string, plan: Plan, { members, clients }: Authorities
   'ca.pem': `${members.certificate}`,
 });
 
-const properties = (pathOf: (file: string) => string): string => `# For zkcli, zkconsole and Java's client.
+const properties = (
+  pathOf: (file: string) => string,
+): string => `# For zkcli, zkconsole and Java's client. Relative paths begin at the working folder.
 zookeeper.client.secure=true
 zookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty
 zookeeper.ssl.keyStore.location=${toPropertyValue(pathOf('client.pem'))}
@@ -33,7 +35,7 @@ zookeeper.ssl.trustStore.location=${toPropertyValue(pathOf('ca.pem'))}
 /** Apart from the program's text, so that tools which search for imports don't take it for one of the server's. */
 const PACKAGE = "'curator-ts'";
 
-const PROGRAM = `import { readFileSync } from 'node:fs';
+const program = (name: string): string => `import { readFileSync } from 'node:fs';
 import { closeOnSignals, connect, lead, recommended } from ${PACKAGE};
 
 const read = (name) => readFileSync(new URL(name, import.meta.url), 'utf8');
@@ -45,5 +47,5 @@ const client = await connect(read('connect-string').trim(), {
 });
 closeOnSignals(client);
 
-lead(client, '/example/leader', ({ token }) => console.log('leading, with fencing token', String(token)));
+lead(client, '/${name}/example', ({ token }) => console.log('leading, with fencing token', String(token)));
 `;

@@ -19,21 +19,25 @@ home=${HOME}
 user=${USER}
 
 fail() { echo "$*" >&2; exit 1; }
+runs() { systemctl is-active --quiet zkserver.service; }
 as_user() { (cd / && runuser -u $user -- "$@"); }
 
 case $* in '' | --new) ;; *) fail 'usage: sudo sh install.sh [--new]' ;; esac
 [ "$(id -u)" = 0 ] || fail 'Run this with sudo: it adds a user and the units of systemd.'
 command -v systemctl > /dev/null || fail 'This machine has no systemd. Run "zkserver start-foreground zoo.cfg" in another way.'
+own="Take the folder that was installed here. If that was a mistake, stop the server and move $home away."
 if [ -e $home/member ] && [ "$(cat $home/member)" != "$member" ]; then
-  fail "This folder is for $member, and $home/member says $(cat $home/member). Take this machine's own folder."
+  fail "This folder is for $member, and $home/member says $(cat $home/member). $own"
 fi
 if [ -e $home/data/myid ] && ! cmp -s data/myid $home/data/myid; then
-  fail "This folder is for $member, and $home/data/myid has another number. Take this machine's own folder."
+  fail "This folder is for $member, and $home/data/myid has another number. $own"
 fi
 id $user > /dev/null 2>&1 || useradd --system --user-group --home-dir $home --shell /bin/false $user
 as_user zkserver backup --help > /dev/null ||
   fail "The user $user can't run a current zkserver. Install Node and this package for all users, not below a home folder."
 
+# A server whose disk was wiped under it would go on confirming writes.
+if [ ! -e $home/data/myid ] && runs; then systemctl stop zkserver.service; fi
 install -d -m 755 $home
 install -d -m 700 $home/.installed
 install -d -m 700 -o $user -g $user $home/data $home/backups
@@ -47,7 +51,7 @@ put() {
       echo "$2/$1 was edited, and stays. To replace it, move it away and run this again." >&2
       return
     fi
-    case $1 in zoo.cfg | zkserver.service) echo "$1 has changed. Restart the members, one at a time." ;; esac
+    case $1 in zoo.cfg | java.env | zkserver.service) echo "$1 has changed. On one member at a time: sudo systemctl restart zkserver" ;; esac
   fi
   install -o "$3" -m "$4" "$1" "$2/$1.unfinished"
   sync "$2/$1.unfinished"
@@ -56,6 +60,7 @@ put() {
 }
 for file in zoo.cfg trusted-members.pem trusted-clients.pem; do put $file $home root 644; done
 for file in server.pem backup.login; do put $file $home $user 600; done
+[ ! -e java.env ] || put java.env $home $user 600
 for file in zkserver.service zkserver-backup.service zkserver-backup.timer; do put $file /etc/systemd/system root 644; done
 systemctl daemon-reload
 
@@ -67,5 +72,15 @@ elif [ $# -gt 0 ]; then
   as_user touch $home/data/initialize
 fi
 systemctl enable --now zkserver.service zkserver-backup.timer
-echo "Installed $member. To read its log: sudo journalctl -u zkserver"
+
+# systemd doesn't wait for the server. A quorum may come only with the next machines.
+log='To read its log: sudo journalctl -u zkserver'
+for _ in $(seq 60); do
+  answer=$(as_user zkserver status $home/zoo.cfg 2>&1) || true
+  sleep 1
+  runs || fail "The server has failed. $log"
+  case $answer in *'Mode: '* | *'The server answers'*) echo "Installed $member. $log"; exit ;; esac
+done
+fail "$answer
+The server runs, but does not answer yet. $log"
 `;

@@ -33,6 +33,7 @@ function zooCfg(host: string, { hosts }: Plan, login: string): string {
     : '# A machine may know its own name only as 127.0.1.1, or be behind NAT.\nquorumListenOnAllIPs=true';
   return `# The paths in this file begin at its folder.
 relativeToConfig=true
+# To use another disk, mount it at this folder.
 dataDir=data
 autopurge.purgeInterval=1
 # A member that has lost its data waits for a leader, and never begins an empty ensemble.
@@ -81,6 +82,8 @@ After=network-online.target
 RequiresMountsFor=${HOME}/data
 
 [Service]
+# A command that was run with sudo leaves files that belong to root.
+ExecStartPre=+/bin/chown -R ${USER}: ${HOME}/data/
 ExecStart=/usr/bin/env zkserver start-foreground zoo.cfg
 # The built-in console has no certificate. Use zkconsole with the operator's.
 Environment=ZKCONSOLE_ENABLED=false

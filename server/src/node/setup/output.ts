@@ -38,7 +38,9 @@ export function readRecord(out: string): SetupRecord | undefined {
       throw new Error('it lacks the hosts, the clients or the hashes');
     return record;
   } catch (error) {
-    throw new ToolError(`${file} can't be read: ${toError(error).message}. Restore it, or choose another --out`);
+    throw new ToolError(
+      `${file} can't be read: ${toError(error).message}. Restore it, or move ${out} away to write a new ensemble`,
+    );
   }
 }
 
@@ -53,7 +55,7 @@ export function createAuthorities(out: string, plan: Plan): Authorities {
   const taken = foldersOf(plan).find((name) => existsSync(join(out, name)));
   if (taken !== undefined) {
     throw new ToolError(
-      `${join(out, taken)} exists, and ${recordIn(out)} does not. To renew, put the operator's folder back. For a new ensemble, choose another --out`,
+      `${join(out, taken)} exists, and ${recordIn(out)} does not. To renew, put the operator's folder back. For a new ensemble, move ${out} away`,
     );
   }
   const authorities = { members: Authority.create('members'), clients: Authority.create('clients') };

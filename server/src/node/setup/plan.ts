@@ -34,7 +34,7 @@ export function toPlan(given: Plan, earlier: Plan | undefined): Plan {
   const hosts = earlier?.hosts.map(toHost) ?? named;
   if (named.length > 0 && named.toSorted().join() !== hosts.toSorted().join()) {
     throw new ToolError(
-      `this ensemble has the hosts ${hosts.join(' ')}. Leave the hosts out to renew it, or choose another --out for a new one`,
+      `this ensemble has the hosts ${hosts.join(' ')}. Leave the hosts out to renew it, or move its folder away to write a new one`,
     );
   }
   if (hosts.some(isLocal) && !hosts.every(isLocal))

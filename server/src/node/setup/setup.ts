@@ -27,7 +27,7 @@ const FLAGS = {
 export function setup(words: readonly string[]): void {
   const { values: flags, positionals: hosts } = parseTool(words, FLAGS);
   const { out = 'ensemble', client: clients = [] } = flags;
-  if (flags.help) return console.log(USAGE);
+  if (flags.help || hosts.join() === 'help') return console.log(USAGE);
   if (out === '') throw new ToolError('--out needs the name of a folder');
   const earlier = readRecord(out);
   if (earlier === undefined && hosts.length === 0)
@@ -37,14 +37,14 @@ export function setup(words: readonly string[]): void {
   const edited = writeFiles(out, filesOf(out, plan, authorities), plan, earlier);
   const end = authorities.members.issuesUntil.toISOString().slice(0, 10);
   console.log(
-    `${earlier ? 'Renewed' : 'Wrote'} ${out}. The certificates end on ${end}: run this command again before that.\n`,
+    `${earlier ? 'Renewed' : 'Wrote'} ${out}. The new certificates end on ${end}: run this command again before that.\n`,
   );
   console.log(earlier ? renewalSteps(out, plan) : firstSteps(out, plan));
   for (const path of edited)
     console.error(`warning: ${join(out, path)} was edited, and is not renewed. To get a new one, move it away`);
   const count = plan.hosts.length;
   if (count % 2 === 0)
-    console.error(`warning: ${count} is an even number of machines, and survives no more failures than ${count - 1}`);
+    console.error(`warning: ${count} is an even number of machines. One machine fewer survives as many failures`);
 }
 
 function filesOf(out: string, plan: Plan, authorities: Authorities): Files {
@@ -57,7 +57,6 @@ function filesOf(out: string, plan: Plan, authorities: Authorities): Files {
 
 /** The folders often lie in a project, and their keys must not be committed with it. */
 const inFolder = (folder: string, files: Files): [path: string, text: string][] =>
-  Object.entries({ '.gitignore': '*.pem\n*.login\n*.unfinished\n', ...files }).map(([name, text]) => [
-    `${folder}/${name}`,
-    text,
-  ]);
+  Object.entries({ '.gitignore': '*.pem\n*.login\n*.unfinished\n/data/*\n!/data/myid\n', ...files }).map(
+    ([name, text]) => [`${folder}/${name}`, text],
+  );

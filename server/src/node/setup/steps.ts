@@ -19,7 +19,7 @@ function startOnMachines(out: string, plan: Plan): string {
   return `Each machine needs systemd, Node, and this package for all users (sudo npm install --global TARBALL).
 Open port 2281 to the clients, and 2888 and 3888 between the machines.
 
-1. Start the members:
+1. Start the members. If you will restore a backup, leave out --new:
 ${installing(out, plan, ' --new')}
 2. After a few seconds, check each one, and take its first backup:
 ${commands(plan.hosts.map((host) => `ssh -t ${host} '${check}'`))}`;
@@ -29,10 +29,10 @@ ${commands(plan.hosts.map((host) => `ssh -t ${host} '${check}'`))}`;
 function startHere(out: string, { hosts }: Plan): string {
   const files = hosts.map((host) => pathIn(out, folderOf(host), 'zoo.cfg'));
   const start = (file: string, at: number) =>
-    `npx zkserver initialize --configfile ${file} --myid ${at + 1} && npx zkserver start ${file}`;
+    `npx zkserver initialize --configfile ${file} --myid ${at + 1} && ZKCONSOLE_ENABLED=false npx zkserver start ${file}`;
   return `These steps are a trial on this machine, without backups or a start after a reboot.
 
-1. Start the members. Later, "zkserver stop" ends them:
+1. Start the members. To end one, give its zoo.cfg to "npx zkserver stop":
 ${commands(files.map(start))}
 2. After a few seconds, check each one:
 ${commands(files.map((file) => `npx zkserver status ${file}`))}`;
@@ -44,7 +44,7 @@ export function renewalSteps(out: string, plan: Plan): string {
     : `Install the members' folders. The servers keep running:
 ${installing(out, plan, '')}
    Add --new only if this ensemble has never run.`;
-  return `The earlier certificates stay valid until they end. A new client needs only step 2.
+  return `The installed ones stay valid, and keep their earlier end. A new client needs only step 2.
 
 1. ${ofMembers}
 2. Give each application its folder: ${plan.clients.map((name) => pathIn(out, name)).join(', ')}`;
