@@ -229,7 +229,10 @@ tests:
     input_series:
       - { series: 'certificate_expiry_timestamp_seconds{job="zookeeper",port="client"}', values: 31536000x29 }
       - { series: 'certificate_expiry_timestamp_seconds{job="zookeeper",port="quorum"}', values: 1815000x19 31536000x9 }
-      - { series: 'client_certificate_expiry_timestamp_seconds{job="zookeeper",subject="CN=app"}', values: 1210200x19 31536000x9 }
+      - {
+          series: 'client_certificate_expiry_timestamp_seconds{job="zookeeper",subject="CN=app"}',
+          values: 1210200x19 31536000x9,
+        }
     alert_rule_test:
       - { alertname: ZooKeeperCertificateEndsSoon, eval_time: 9m, exp_alerts: [] }
       - alertname: ZooKeeperCertificateEndsSoon
