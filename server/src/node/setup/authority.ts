@@ -10,6 +10,7 @@ import { readFileSync } from 'node:fs';
 import { toError } from 'zookeeper-protocol-ts';
 import { CertificateAuthority, type CertificateOptions } from 'zookeeper-protocol-ts/tls';
 import { ToolError } from '../file-tools/tool-output.ts';
+import { HOW_TO_REPLACE } from './plan.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 const AUTHORITY_YEARS = 20;
@@ -61,7 +62,7 @@ export class Authority {
       return authority;
     } catch (error) {
       throw new ToolError(
-        `the authority ${file} can't be used: ${toError(error).message}. Restore it, or move the whole folder away to get new authorities`,
+        `the authority ${file} can't be used: ${toError(error).message}. Restore it, or ${HOW_TO_REPLACE}`,
       );
     }
   }

@@ -1,3 +1,5 @@
+import { HOW_TO_REPLACE } from './plan.ts';
+
 /** Where a machine keeps its folder, with the data and the backups. */
 export const HOME = '/var/lib/zkserver';
 export const USER = 'zkserver';
@@ -25,7 +27,7 @@ as_user() { (cd / && runuser -u $user -- "$@"); }
 case $* in '' | --new) ;; *) fail 'usage: sudo sh install.sh [--new]' ;; esac
 [ "$(id -u)" = 0 ] || fail 'Run this with sudo: it adds a user and the units of systemd.'
 command -v systemctl > /dev/null || fail 'This machine has no systemd. Run "zkserver start-foreground zoo.cfg" in another way.'
-own="Take the folder that was installed here. If that was a mistake, stop the server and move $home away."
+own='Take the folder that was installed here, or ${HOW_TO_REPLACE}.'
 if [ -e $home/member ] && [ "$(cat $home/member)" != "$member" ]; then
   fail "This folder is for $member, and $home/member says $(cat $home/member). $own"
 fi

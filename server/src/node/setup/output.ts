@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { decodeConfig, toError } from 'zookeeper-protocol-ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { type Authorities, Authority } from './authority.ts';
-import { foldersOf, OPERATOR, type Plan } from './plan.ts';
+import { foldersOf, HOW_TO_REPLACE, OPERATOR, type Plan } from './plan.ts';
 
 /** Texts by their paths, which have forward slashes. */
 export type Files = Readonly<Record<string, string>>;
@@ -38,9 +38,7 @@ export function readRecord(out: string): SetupRecord | undefined {
       throw new Error('it lacks the hosts, the clients or the hashes');
     return record;
   } catch (error) {
-    throw new ToolError(
-      `${file} can't be read: ${toError(error).message}. Restore it, or move ${out} away to write a new ensemble`,
-    );
+    throw new ToolError(`${file} can't be read: ${toError(error).message}. Restore it, or ${HOW_TO_REPLACE}`);
   }
 }
 
@@ -55,7 +53,7 @@ export function createAuthorities(out: string, plan: Plan): Authorities {
   const taken = foldersOf(plan).find((name) => existsSync(join(out, name)));
   if (taken !== undefined) {
     throw new ToolError(
-      `${join(out, taken)} exists, and ${recordIn(out)} does not. To renew, put the operator's folder back. For a new ensemble, move ${out} away`,
+      `${join(out, taken)} exists, and ${recordIn(out)} does not. To renew, put the operator's folder back. If it is lost, ${HOW_TO_REPLACE}`,
     );
   }
   const authorities = { members: Authority.create('members'), clients: Authority.create('clients') };

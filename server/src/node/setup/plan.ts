@@ -15,6 +15,9 @@ export const OPERATOR = 'operator';
 export const APPLICATION = 'application';
 export const CLIENT_PORT = 2281;
 
+/** That procedure keeps the data. New folders alone, installed as printed, would begin an empty ensemble. */
+export const HOW_TO_REPLACE = 'follow "Replace the authorities, or a host" in docs/operate/production.md';
+
 /** Windows and scp take no colons in a file's name. */
 export const folderOf = (host: string): string => host.replaceAll(':', '_');
 
@@ -34,7 +37,7 @@ export function toPlan(given: Plan, earlier: Plan | undefined): Plan {
   const hosts = earlier?.hosts.map(toHost) ?? named;
   if (named.length > 0 && named.toSorted().join() !== hosts.toSorted().join()) {
     throw new ToolError(
-      `this ensemble has the hosts ${hosts.join(' ')}. Leave the hosts out to renew it, or move its folder away to write a new one`,
+      `this ensemble has the hosts ${hosts.join(' ')}. Leave the hosts out to renew it. To change them, ${HOW_TO_REPLACE}`,
     );
   }
   if (hosts.some(isLocal) && !hosts.every(isLocal))
