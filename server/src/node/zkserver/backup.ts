@@ -15,7 +15,7 @@ import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { nodeGzip } from '../gzip.ts';
 import { OpenedFile } from '../readable-file.ts';
-import { CONFIG_FLAGS, findConfig, lackOf } from './config-source.ts';
+import { CONFIG_FLAGS, findExistingConfig } from './config-source.ts';
 import { readConfig } from './zoo-cfg-file.ts';
 
 const USAGE = `usage: zkserver backup --to FOLDER --login FILE [--keep COUNT] [zoo.cfg]
@@ -45,9 +45,7 @@ export async function backup(words: readonly string[]): Promise<void> {
   if (flags.help) return console.log(USAGE);
   if (!folder || !login || positionals.length > 1) throw new ToolError(USAGE);
   if (!/^[1-9]\d*$/.test(keep)) throw new ToolError(`--keep must be a whole number above 0, and is "${keep}"`);
-  const source = findConfig({ ...flags, name: positionals[0] }, { keepsDefaultData: true });
-  const lack = lackOf(source);
-  if (lack !== undefined) throw new ToolError(lack);
+  const source = findExistingConfig({ ...flags, name: positionals[0] }, { keepsDefaultData: true });
   const { config } = await readConfig(source, { skipsSasl: true });
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const earlier = readdirSync(folder).filter((name) => OWN_NAME.test(name));

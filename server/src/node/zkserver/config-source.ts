@@ -53,13 +53,17 @@ export function lackOf({ file, flags }: ConfigSource): string | undefined {
   return `Unable to find config file at ${resolve(configFolders()[0] ?? '.', 'zoo.cfg')}: name it, or set ZOOCFGDIR or --data-dir`;
 }
 
-/** The folders for `initialize` and `cleanup`. @throws ConfigError */
-export function findFolders(given: ConfigArguments): ReturnType<typeof readFolders> {
-  const source = findConfig(given);
+/** The configuration of a server that must exist already. @throws ConfigError */
+export function findExistingConfig(...given: Parameters<typeof findConfig>): ConfigSource {
+  const source = findConfig(...given);
   const lack = lackOf(source);
   if (lack !== undefined) throw new ConfigError(lack);
-  return readFolders(source);
+  return source;
 }
+
+/** The folders for `initialize` and `cleanup`. @throws ConfigError */
+export const findFolders = (given: ConfigArguments): ReturnType<typeof readFolders> =>
+  readFolders(findExistingConfig(given));
 
 interface Found {
   readonly file: string | undefined;

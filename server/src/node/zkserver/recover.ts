@@ -25,7 +25,7 @@ import { ToolError } from '../file-tools/tool-output.ts';
 import { nodeGzip } from '../gzip.ts';
 import { OpenedFile } from '../readable-file.ts';
 import { SystemRandom } from '../system-random.ts';
-import { CONFIG_FLAGS, findConfig, lackOf } from './config-source.ts';
+import { CONFIG_FLAGS, findExistingConfig } from './config-source.ts';
 import { workingMember } from './running-members.ts';
 import { answerSigns } from './signs.ts';
 import { type ConfigSource, readConfig } from './zoo-cfg-file.ts';
@@ -64,9 +64,7 @@ export async function recover(words: readonly string[]): Promise<void> {
   const { values: flags, positionals } = parseTool(words, FLAGS);
   if (flags.help || positionals.length > 1) throw new ToolError(USAGE);
   const floor = floorOf(flags['token-floor']);
-  const source = findConfig({ ...flags, name: positionals[0] }, { keepsDefaultData: true });
-  const lack = lackOf(source);
-  if (lack !== undefined) throw new ToolError(lack);
+  const source = findExistingConfig({ ...flags, name: positionals[0] }, { keepsDefaultData: true });
   const { config } = await readConfig(source, { skipsSasl: true });
   // Without the log in another image's folder, the new history would lack its writes for good.
   for (const warning of answerSigns(config)) runLog.warn(warning);
