@@ -68,16 +68,17 @@ export async function startAdminServer(
 
 /** Serves the metrics until it is closed. @throws AdminServerError */
 export async function startPrometheus(
-  config: PrometheusConfig & Logging & { readonly moreMetrics?: () => string },
+  config: PrometheusConfig & Logging & { readonly moreMetrics?: (view: ServerView) => string },
   view: () => ServerView,
   https?: HttpsGate,
 ): Promise<HttpEndpoint> {
   const route = ({ pathname }: URL): Answer | undefined => {
     if (pathname === READY_PATH) return readiness(view());
     if (pathname !== '/metrics') return undefined;
+    const shown = view();
     return {
       contentType: PROMETHEUS_CONTENT_TYPE,
-      body: prometheusText(view(), config) + (config.moreMetrics?.() ?? ''),
+      body: prometheusText(shown, config) + (config.moreMetrics?.(shown) ?? ''),
     };
   };
   try {

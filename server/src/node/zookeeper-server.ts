@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { shareClasses } from 'zookeeper-protocol-ts';
 import { AuditLog } from '../admin/audit-log.ts';
+import type { ServerView } from '../admin/server-view.ts';
 import { completeConfig, type ServerConfig, type ServerConfigOptions } from '../config/config.ts';
 import { emptyPasswordWarnings } from '../config/empty-passwords.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
@@ -194,7 +195,8 @@ export class ZooKeeperServer implements AsyncDisposable {
       const { tls: options, securePort } = prometheus;
       const demandedBy = 'metricsProvider.ssl.need.client.auth';
       const https = options && this.#httpsGate('prometheus', { options, allowsPlainText: false, demandedBy }, runLog);
-      const endpoint = { ...prometheus, runLog, moreMetrics: () => certificateMetrics(this.#tls, view().connections) };
+      const moreMetrics = ({ connections }: ServerView) => certificateMetrics(this.#tls, connections);
+      const endpoint = { ...prometheus, runLog, moreMetrics };
       this.#prometheus = await startPrometheus(endpoint, view, securePort === undefined ? https : undefined);
       runLog.info(`metrics for Prometheus on ${textOf(this.#prometheus.address)}/metrics`);
       if (securePort === undefined) return;
