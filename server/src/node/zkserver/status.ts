@@ -34,7 +34,7 @@ export async function status(source: ConfigSource): Promise<number> {
   const answer = await answerOf(config, PATIENCE_MS);
   const mode = modeIn(answer);
   console.log(mode ?? `Error contacting service. ${answer.problem ?? 'It is probably not running.'}`);
-  // The line above is that of zkServer.sh, and scripts look for it.
+  // Without a quorum, the standard output stays that of zkServer.sh.
   if (answer.text.includes(NOT_SERVING))
     console.error('The server answers, but serves no clients. It probably has no quorum: see its log.');
   if (mode === undefined && server !== undefined) console.log(`${dataDir} is in use by ${server.description}.`);
@@ -108,8 +108,8 @@ async function askWithTls(address: Address, ofServer: ServerTlsOptions, patience
     const cause =
       Date.parse(certificate.validTo) < Date.now()
         ? `The certificate in ${keyStore?.location} expired on ${certificate.validTo}: renew it.`
-        : `It probably refuses the certificate in ${keyStore?.location}. Name one that ssl.trustStore covers: ` +
-          'CLIENT_JVMFLAGS=-Dzookeeper.ssl.keyStore.location=FILE';
+        : `Unless it is at a limit of connections, it refuses the certificate in ${keyStore?.location}. ` +
+          'Name one that ssl.trustStore covers: CLIENT_JVMFLAGS=-Dzookeeper.ssl.keyStore.location=FILE';
     return { text, problem: `${closed}\n${cause}` };
   } catch (error) {
     console.error(toError(error).message);
