@@ -35,7 +35,7 @@ export class History {
    * The last zxid of each learner at the time it was sent TRUNC. It outlives a leadership: a leader that needs this
    * learner for its quorum gives up before the learner returns.
    */
-  readonly zxidsAtTrunc = new Map<ServerId, Zxid>();
+  readonly zxidsAtTrunc: Map<ServerId, Zxid> = new Map();
   #lastLogged: Zxid;
   #lastDelivered: Zxid;
   #lastSynced: Zxid;
