@@ -2,7 +2,7 @@
  * Makes room in a queue that has filled a hard quota. The servers then refuse every create, even beside a delete in the
  * same transaction, so no worker could join or take a job. Deletes are always allowed.
  *
- * Done jobs go first. Then tickets go, which loses nothing: a record holds its ticket, and `repair/repair.ts` restores
+ * Done jobs go first. Then tickets go, which loses nothing: a record holds its ticket, and `maintenance/repair/repair.ts` restores
  * it when there is room again. Meanwhile the intake is shut, so that producers don't take that room.
  *
  * What must always hold: a mark is set before tickets go, and only a repair clears it. Until then producers add nothing.
@@ -118,7 +118,7 @@ export class Room {
         const blocked = ticket && layout.ticketOf('blocked', ticket);
         return blocked !== undefined && (await reader.has(blocked)) ? [link, blocked] : [link];
       });
-      // A repair writes the mark too. So it has added no link behind these, and its turn ends: see `repair/turn.ts`.
+      // A repair writes the mark too. So it has added no link behind these, and it loses its lock: see `maintenance/repair/repair-lock.ts`.
       const stamp = version === undefined ? [] : [atExactVersion(writeOp(layout.parentOf('blocked'), SHED, version))];
       const lastFirst = (await Promise.all(reading)).reverse().map((paths) => paths.map(deleteOp));
       return await this.#delete(this.#fitting(lastFirst, stamp), layout);

@@ -1,5 +1,5 @@
 /**
- * Writes to a running job's claim: its progress, and that it does not run alone (`company.ts`). Neither is worth an error.
+ * Writes to a running job's claim: its progress, and that it does not run alone (`isolation/`). Neither is worth an error.
  * A claim that can't be written is gone, or its session is, or a quota is full.
  */
 import { type Clock, InvalidArgumentError } from 'zookeeper-client-ts';

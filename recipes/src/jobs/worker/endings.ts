@@ -2,13 +2,13 @@
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
 import type { JobRecord } from '../store/record.ts';
-import { type Ending, type Kept, type Run, RunEnd } from './run-end.ts';
+import { type Kept, type Outcome, type Run, RunEnd } from './run-end.ts';
 
 /**
  * A job that is done gives up its data for room, and then its record. No other job ever loses either. One that will be
  * tried again gives up the report of its failure, so that its record does not grow.
  */
-const LESS_THAN: Partial<Record<Ending['kind'], Partial<Record<Kept, Kept>>>> = {
+const LESS_THAN: Partial<Record<Outcome['kind'], Partial<Record<Kept, Kept>>>> = {
   done: { all: 'result', result: 'nothing' },
   retry: { all: 'data' },
   snoozed: { all: 'data' },
@@ -31,7 +31,7 @@ export class Endings {
    * Resolves to the result of `RunEnd`.
    * @param mayWait asked before each wait for room
    */
-  store(run: Run, ending: Ending, mayWait: () => boolean, kept: Kept = 'all'): Promise<JobRecord | undefined> {
+  store(run: Run, ending: Outcome, mayWait: () => boolean, kept: Kept = 'all'): Promise<JobRecord | undefined> {
     const change = new RunEnd(run, ending, kept);
     return run.commits.commit(change).catch(async (error: unknown) => {
       if (!change.lacksRoom || !hasCode(error, 'QUOTA_EXCEEDED')) throw error;

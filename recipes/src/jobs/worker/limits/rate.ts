@@ -19,7 +19,7 @@ import { type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
 import type { ServerTime } from '../../../work/server-time.ts';
 import { createOp, deleteOp, type JobLayout, writeOp } from '../../store/layout.ts';
 import { intervalMsOf } from '../../store/settings.ts';
-import type { Roster } from '../share/roster.ts';
+import type { Roster } from '../assignment/roster.ts';
 
 export interface LimitScope {
   readonly client: CuratorFramework;

@@ -39,8 +39,8 @@ export class Slots {
   readonly #watches: OneShotWatches;
   readonly #backoff: Backoff;
   readonly #counts = new WeakMap<Draft, Promise<Count>>();
-  /** The endings that are on their way, and that no take has joined. */
-  readonly #endings = new Set<object>();
+  /** The outcomes that are on their way, and that no take has joined. */
+  readonly #outcomes = new Set<object>();
   /** The settings under which the claims were once within the limit, and so stay within it. */
   #within: object | undefined;
   /** The settings under which the last count has found no slot. */
@@ -76,8 +76,8 @@ export class Slots {
     const { gate, limits } = roster;
     const limit = limits.concurrency;
     if (limit === undefined) return undefined;
-    const [ending] = this.#canSwap ? this.#endings : [];
-    const isSwap = ending !== undefined && this.#endings.delete(ending);
+    const [outcome] = this.#canSwap ? this.#outcomes : [];
+    const isSwap = outcome !== undefined && this.#outcomes.delete(outcome);
     let count: Count | undefined;
     return {
       load: (draft) => (isSwap ? undefined : this.#count(draft).then((read) => (count = read))),
@@ -100,12 +100,12 @@ export class Slots {
   }
 
   /** @param stored never rejects */
-  onEnding(stored: Promise<unknown>): void {
+  onOutcome(stored: Promise<unknown>): void {
     const { roster, wake } = this.#scope;
     if (roster.limits.concurrency === undefined) return;
-    this.#endings.add(stored);
+    this.#outcomes.add(stored);
     void stored.then(() => {
-      if (!this.#endings.delete(stored)) return;
+      if (!this.#outcomes.delete(stored)) return;
       this.#full = undefined;
       wake();
     });
@@ -132,7 +132,7 @@ export class Slots {
   }
 
   get #canSwap(): boolean {
-    return this.#endings.size > 0 && this.#within === this.#scope.roster.gate;
+    return this.#outcomes.size > 0 && this.#within === this.#scope.roster.gate;
   }
 
   #count(draft: Draft): Promise<Count> {

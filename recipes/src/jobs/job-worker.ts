@@ -1,33 +1,33 @@
 /**
  * A worker in one session: it joins the queue, supplies a `QueueConsumer` with jobs, and does its part of the
- * housekeeping. It breaks only if its znode is gone. Its jobs' signals then fire, and a keeper recovers the claims.
+ * maintenance. It breaks only if its znode is gone. Its jobs' signals then fire, and another worker recovers the claims.
  */
 import { type CuratorFramework, hasCode, type SessionId, type SessionScope } from 'zookeeper-client-ts';
 import { bookkeeping, type RefusedTransaction } from 'zookeeper-client-ts/internal';
-import { Reader } from '../../requests/reader.ts';
-import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
-import { LONG_PAUSE, type Next, RecipeLoop, SLEEP } from '../../waiting/recipe-loop.ts';
-import type { JobPolicy } from '../../work/job-policy.ts';
-import type { Place, Supply, Take } from '../../work/supply.ts';
-import { Repair } from '../repair/repair.ts';
-import type { JobStore } from '../store/job-store.ts';
-import { JobLayout } from '../store/layout.ts';
-import { Cancels } from './cancels.ts';
-import { Delays } from './delays.ts';
-import { keeperCommits } from './keeper.ts';
-import { Lanes } from './lanes.ts';
-import { Rate } from './limits/rate.ts';
-import { Slots } from './limits/slots.ts';
-import { Membership } from './membership.ts';
-import { Outages } from './outages.ts';
-import { Recovery } from './recovery.ts';
-import { type Keep, Retention } from './retention.ts';
-import type { RunningJob } from './running-job.ts';
-import { SeatsSweep } from './seats-sweep.ts';
-import { SetAside } from './set-aside.ts';
-import { Roster } from './share/roster.ts';
-import { Share } from './share/share.ts';
-import { Taker } from './taker.ts';
+import { Reader } from '../requests/reader.ts';
+import { OneShotWatches } from '../waiting/one-shot-watches.ts';
+import { LONG_PAUSE, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
+import type { JobPolicy } from '../work/job-policy.ts';
+import type { Place, Supply, Take } from '../work/supply.ts';
+import { Cancels } from './maintenance/cancels.ts';
+import { Delays } from './maintenance/delays.ts';
+import { Outages } from './maintenance/outages.ts';
+import { Recovery } from './maintenance/recovery.ts';
+import { Repair } from './maintenance/repair/repair.ts';
+import { type Keep, Retention } from './maintenance/retention.ts';
+import { maintenanceCommits } from './maintenance/scope.ts';
+import { SeatsSweep } from './maintenance/seats-sweep.ts';
+import type { JobStore } from './store/job-store.ts';
+import { JobLayout } from './store/layout.ts';
+import { PartitionAssignment } from './worker/assignment/partition-assignment.ts';
+import { Roster } from './worker/assignment/roster.ts';
+import { Claimer } from './worker/claim/claimer.ts';
+import { SetAside } from './worker/claim/set-aside.ts';
+import { Lanes } from './worker/lanes.ts';
+import { Rate } from './worker/limits/rate.ts';
+import { Slots } from './worker/limits/slots.ts';
+import { Membership } from './worker/membership.ts';
+import type { RunningJob } from './worker/running-job.ts';
 
 export interface WorkerOptions<T> {
   readonly store: JobStore<T>;
@@ -43,12 +43,12 @@ interface Parts<T, Result> {
   readonly membership: Membership;
   readonly lanes: Lanes;
   readonly roster: Roster;
-  readonly share: Share;
+  readonly assignment: PartitionAssignment;
   readonly aside: SetAside;
   readonly rate: Rate;
   readonly slots: Slots;
   readonly repair: Repair;
-  readonly taker: Taker<T, Result>;
+  readonly claimer: Claimer<T, Result>;
 }
 
 /** Work that goes on in the background while the worker lives. */
@@ -68,13 +68,13 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
   readonly #closing = new AbortController();
   /** Set on the queue's path while there is no queue. */
   readonly #absence: OneShotWatches;
-  readonly #loops: Readonly<Record<'share' | 'aside' | 'repair' | 'rate' | 'slots', RecipeLoop>>;
+  readonly #loops: Readonly<Record<'assignment' | 'aside' | 'repair' | 'rate' | 'slots', RecipeLoop>>;
   readonly #keeperLoops: RecipeLoop[] = [];
   /** These promises never reject. */
   readonly #duties: Promise<unknown>[] = [];
   #parts: Parts<T, Result> | undefined;
   #hasJoined = false;
-  /** The server has refused what every take needs. */
+  /** The server has refused what every claim needs. */
   #failure: { readonly error: unknown } | undefined;
 
   constructor({ client, sessionId }: SessionScope<CuratorFramework>, wake: () => void, options: WorkerOptions<T>) {
@@ -87,7 +87,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     this.#outages = Outages.of(store.client);
     this.#absence = new OneShotWatches(this.#client, wake);
     const newLoop = () => new RecipeLoop(client, store.path);
-    this.#loops = { share: newLoop(), aside: newLoop(), repair: newLoop(), rate: newLoop(), slots: newLoop() };
+    this.#loops = { assignment: newLoop(), aside: newLoop(), repair: newLoop(), rate: newLoop(), slots: newLoop() };
   }
 
   prepare(): Promise<void> | undefined {
@@ -96,13 +96,13 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
   }
 
   takeNext(place: Place): Promise<Take<RunningJob<T, Result>>> | Next<never> {
-    return this.#parts?.taker.next(place) ?? SLEEP;
+    return this.#parts?.claimer.next(place) ?? SLEEP;
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
     this.#absence.removeAll();
-    this.#parts?.taker.close();
+    this.#parts?.claimer.close();
     await Promise.all(this.#duties);
     await this.#parts?.lanes.drained();
     await this.#parts?.membership.leave().catch(this.#store.report);
@@ -110,7 +110,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
 
   readonly #break = (): void => {
     this.isBroken = true;
-    this.#parts?.taker.onLost();
+    this.#parts?.claimer.onLost();
     this.#wakeConsumer();
   };
 
@@ -156,15 +156,23 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     const membership = new Membership(client, sessionId, layout, this.#break);
     const lanes = new Lanes(client, membership, concurrency, { mend: this.#mend });
     const { time } = lanes.first.commits;
-    const onStepDue = this.#loops.share.wake;
+    const onStepDue = this.#loops.assignment.wake;
     const roster = new Roster(client, layout, membership.name, onStepDue);
-    const share = new Share({ client, layout, roster, time, concurrency, onTicket: wake, onStepDue });
+    const assignment = new PartitionAssignment({
+      client,
+      layout,
+      roster,
+      time,
+      concurrency,
+      onTicket: wake,
+      onStepDue,
+    });
     // The step lists what is outdated, and then offers the tickets.
     const aside = new SetAside(client, layout, this.#loops.aside.wake, onStepDue);
     const limits = { client, layout, roster, time, mend: this.#mend, wake };
     const [rate, slots] = [new Rate(limits, this.#loops.rate.wake), new Slots(limits, this.#loops.slots.wake)];
-    const shared = { layout, membership, lanes, roster, share, aside, rate, slots };
-    const taker = new Taker<T, Result>({
+    const shared = { layout, membership, lanes, roster, assignment, aside, rate, slots };
+    const claimer = new Claimer<T, Result>({
       ...shared,
       client,
       sessionId,
@@ -177,18 +185,22 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
       onStepDue,
       onDamage: () => this.#hurryRepair('a ticket had no job'),
     });
-    return { ...shared, taker, repair: new Repair({ client, store, layout, roster, signal }, this.#loops.repair.wake) };
+    return {
+      ...shared,
+      claimer,
+      repair: new Repair({ client, store, layout, roster, signal }, this.#loops.repair.wake),
+    };
   }
 
-  #startDuties({ layout, roster, share, aside, repair, rate, slots, taker }: Parts<T, Result>): void {
+  #startDuties({ layout, roster, assignment, aside, repair, rate, slots, claimer }: Parts<T, Result>): void {
     const client = this.#client;
     // A folder is gone because the queue is being destroyed, or else a repair makes it again and says so.
     const report = (error: unknown) => (hasCode(error, 'NO_NODE') ? undefined : this.#store.report(error));
     const close = () => {
       roster.close();
-      share.close();
+      assignment.close();
     };
-    this.#start(this.#loops.share, { step: () => this.#followQueue(roster, share), close }, (error) => {
+    this.#start(this.#loops.assignment, { step: () => this.#followQueue(roster, assignment), close }, (error) => {
       // Somebody has deleted the folder of workers, or the settings.
       if (hasCode(error, 'NO_NODE')) return this.#break();
       this.#failure = { error };
@@ -198,16 +210,16 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     this.#start(this.#loops.repair, repair, report);
     this.#start(this.#loops.rate, rate, report);
     this.#start(this.#loops.slots, slots, report);
-    const commits = keeperCommits(client, layout, this.#mend);
+    const commits = maintenanceCommits(client, layout, this.#mend);
     const scope = { client, layout, roster, commits, signal: this.#closing.signal };
     const keep = (toDuty: (wake: () => void) => Duty) => {
       const loop = new RecipeLoop(client, layout.path);
       this.#keeperLoops.push(loop);
       this.#start(loop, toDuty(loop.wake), report);
     };
-    keep((wake) => new Delays(scope, share, wake));
+    keep((wake) => new Delays(scope, assignment, wake));
     keep(() => new Recovery(scope, this.#outages, (record) => this.#store.onOutcome(record, undefined)));
-    keep((wake) => new Cancels(scope, (claim) => taker.cancel(claim), wake));
+    keep((wake) => new Cancels(scope, (claim) => claimer.cancel(claim), wake));
     keep((wake) => new SeatsSweep(scope, wake));
     keep((wake) => new Retention(scope, this.#options.keep, wake));
   }
@@ -218,12 +230,12 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     this.#duties.push(running.catch(() => duty.close?.()));
   }
 
-  async #followQueue(roster: Roster, share: Share): Promise<Next<never>> {
+  async #followQueue(roster: Roster, assignment: PartitionAssignment): Promise<Next<never>> {
     if (roster.isOutdated) {
       await roster.refresh(this.#store.report);
       for (const loop of [...this.#keeperLoops, this.#loops.repair]) loop.wake();
     }
-    if (roster.rank >= 0) return await share.step();
+    if (roster.rank >= 0) return await assignment.step();
     this.#break();
     return SLEEP;
   }

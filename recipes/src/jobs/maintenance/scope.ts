@@ -1,19 +1,19 @@
 /**
- * The housekeeping of a queue, which its workers do beside their jobs. Each task is safe if several workers do it
+ * What the maintenance tasks share. Workers do them beside their jobs. Each task is safe if several workers do it
  * at once. Ranks only save them the collisions.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
 import { Commits, type CommitsOptions } from '../store/commits.ts';
 import { type JobLayout, writeOp } from '../store/layout.ts';
-import type { Roster } from './share/roster.ts';
+import type { Roster } from '../worker/assignment/roster.ts';
 
 /** So many workers always follow the delayed jobs. */
-const KEEPERS = 3;
+const FIRST_WORKERS = 3;
 const HEAD_START_MS = 250;
 const HEAD_STARTS_MAX = 5;
 
-export interface KeeperScope {
+export interface MaintenanceScope {
   readonly client: CuratorFramework;
   readonly layout: JobLayout;
   readonly roster: Roster;
@@ -26,10 +26,13 @@ export interface KeeperScope {
  * These transactions need no mark: each deletes a ticket or a claim, so it can't be applied twice. They must not write
  * to the worker's znode either, which shows whether it takes jobs.
  */
-export const keeperCommits = (client: CuratorFramework, layout: JobLayout, mend: CommitsOptions['mend']): Commits =>
-  new Commits(client, (ops) => tryTransaction(client, [writeOp(layout.jobs), ...ops]), { mend });
+export const maintenanceCommits = (
+  client: CuratorFramework,
+  layout: JobLayout,
+  mend: CommitsOptions['mend'],
+): Commits => new Commits(client, (ops) => tryTransaction(client, [writeOp(layout.jobs), ...ops]), { mend });
 
-export const isKeeper = ({ rank }: Roster): boolean => rank >= 0 && rank < KEEPERS;
+export const isAmongFirst = ({ rank }: Roster): boolean => rank >= 0 && rank < FIRST_WORKERS;
 
 /** How long a worker leaves a task to those before it. Each turn has twice as many workers, so all come soon. */
 export const headStartMsOf = ({ rank }: Roster): number =>

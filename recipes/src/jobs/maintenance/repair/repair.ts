@@ -5,22 +5,22 @@
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { BY_RECIPE, onAbort, type RefusedTransaction, tryTransaction } from 'zookeeper-client-ts/internal';
-import { deleteNowOrLater } from '../../ownership/delete-now-or-later.ts';
-import { Reader } from '../../requests/reader.ts';
-import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
-import { pauseWhileOpen } from '../../waiting/pause.ts';
-import { AGAIN, type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
-import { CHANGES_MAX, Commits } from '../store/commits.ts';
-import type { JobStore } from '../store/job-store.ts';
-import type { JobLayout } from '../store/layout.ts';
-import { SHUT_MS } from '../store/room.ts';
+import { deleteNowOrLater } from '../../../ownership/delete-now-or-later.ts';
+import { Reader } from '../../../requests/reader.ts';
+import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
+import { pauseWhileOpen } from '../../../waiting/pause.ts';
+import { AGAIN, type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
+import { CHANGES_MAX, Commits } from '../../store/commits.ts';
+import type { JobStore } from '../../store/job-store.ts';
+import type { JobLayout } from '../../store/layout.ts';
+import { SHUT_MS } from '../../store/room.ts';
 import { takeCensus } from './census.ts';
 import { takeInventory } from './inventory.ts';
 import { Mending } from './mending.ts';
-import { Turn } from './turn.ts';
+import { RepairLock } from './repair-lock.ts';
 
 export interface RepairScope {
-  /** Bound to the worker's session, so that a repair ends with its turn. */
+  /** Bound to the worker's session, so that a repair ends with its lock. */
   readonly client: CuratorFramework;
   readonly store: Pick<JobStore<unknown>, 'find' | 'room' | 'lacksRoom'>;
   readonly layout: JobLayout;
@@ -109,7 +109,7 @@ export class Repair {
     if (layout === undefined || finding === undefined) return Number.POSITIVE_INFINITY;
     // The last repair could not mend this, and its pause is not over.
     if (finding === before && !wasDue) return Number.POSITIVE_INFINITY;
-    if (finding !== before || !(await this.#takeTurn(layout))) return SECOND_LOOK_MS;
+    if (finding !== before || !(await this.#acquireLock(layout))) return SECOND_LOOK_MS;
     try {
       const hasMended = await this.#mend(layout, finding);
       this.#misses = hasMended ? 0 : this.#misses + 1;
@@ -119,9 +119,9 @@ export class Repair {
     }
   }
 
-  async #takeTurn(layout: JobLayout): Promise<boolean> {
+  async #acquireLock(layout: JobLayout): Promise<boolean> {
     const { client, store } = this.#scope;
-    const turn = {
+    const lock = {
       kind: 'create',
       path: layout.repair,
       mode: 'EPHEMERAL',
@@ -129,7 +129,7 @@ export class Repair {
       data: '',
       compressed: false,
     } as const;
-    const outcome = await tryTransaction(client, [turn]);
+    const outcome = await tryTransaction(client, [lock]);
     if (outcome.kind === 'applied') return true;
     if (store.lacksRoom(outcome)) await this.#findRoom(layout);
     else if (outcome.code === 'NODE_EXISTS' && outcome.wasResent) return this.#isOurs(layout);
@@ -145,23 +145,23 @@ export class Repair {
   async #mend(layout: JobLayout, finding: string): Promise<boolean> {
     const { client, signal } = this.#scope;
     const wasShort = layout.intake?.shutAt !== undefined || layout.shedMark?.isSet;
-    const turn = new Turn(client, layout);
-    const stopListening = onAbort(signal, () => turn.end(signal.reason));
-    const commits = new Commits(client, turn.send, {
+    const lock = new RepairLock(client, layout);
+    const stopListening = onAbort(signal, () => lock.end(signal.reason));
+    const commits = new Commits(client, lock.send, {
       mend: (refusal) => this.#waitForRoom(layout, refusal),
       changesMax: () => (wasShort ? CHANGES_AT_A_QUOTA : CHANGES_MAX),
     });
-    const mending = new Mending({ client, layout, commits, signal: turn.signal });
+    const mending = new Mending({ client, layout, commits, signal: lock.signal });
     try {
       this.#evidence = undefined;
       const inventory = await takeInventory(new Reader(client, signal), layout);
       await mending.run(inventory);
       const wasWhole = [inventory, ...inventory.keys.values()].every(({ orphans }) => orphans.length === 0);
-      if (layout.shedMark?.isSet && wasWhole) return await turn.clearShedMark();
+      if (layout.shedMark?.isSet && wasWhole) return await lock.clearShedMark();
       // This tells the next census that the new folders were looked through.
-      await turn.send([]);
+      await lock.send([]);
     } catch (error) {
-      if (signal.aborted || !turn.signal.aborted) throw error;
+      if (signal.aborted || !lock.signal.aborted) throw error;
       return true;
     } finally {
       stopListening();

@@ -16,7 +16,7 @@ import type { Roster } from './roster.ts';
 import type { TicketFolder } from './ticket-folder.ts';
 import type { TicketIndex } from './ticket-index.ts';
 
-export interface PatrolScope {
+export interface StealingScope {
   readonly client: CuratorFramework;
   readonly layout: JobLayout;
   readonly roster: Roster;
@@ -40,8 +40,8 @@ const HELD_BACK = { picks: 8, ms: 10_000 };
 /** If its owner's turn comes more rarely, an urgent job can't wait for it. Every worker then follows all partitions. */
 const SLOW_CYCLE_MS = 5_000;
 
-export class Patrol {
-  readonly #scope: PatrolScope;
+export class WorkStealing {
+  readonly #scope: StealingScope;
   readonly #index: TicketIndex;
   readonly #reader: Reader;
   /** Worker → until when we follow its partitions, by the monotonic clock. */
@@ -56,7 +56,7 @@ export class Patrol {
   #isHeldBack = false;
   #lastPriority = Number.POSITIVE_INFINITY;
 
-  constructor(scope: PatrolScope, index: TicketIndex) {
+  constructor(scope: StealingScope, index: TicketIndex) {
     this.#scope = scope;
     this.#index = index;
     this.#reader = new Reader(scope.client);

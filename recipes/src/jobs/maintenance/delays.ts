@@ -9,10 +9,10 @@ import { createOp } from '../store/layout.ts';
 import { sum } from '../store/listing.ts';
 import { isTick } from '../store/stored-schedule.ts';
 import { readPrefixed, type Ticket, timeOf } from '../store/ticket.ts';
-import { headStartMsOf, isKeeper, type KeeperScope } from './keeper.ts';
-import type { Share } from './share/share.ts';
-import { earlierOf, type Picked, type TicketFolder } from './share/ticket-folder.ts';
-import { TicketIndex } from './share/ticket-index.ts';
+import type { PartitionAssignment } from '../worker/assignment/partition-assignment.ts';
+import { earlierOf, type Picked, type TicketFolder } from '../worker/assignment/ticket-folder.ts';
+import { TicketIndex } from '../worker/assignment/ticket-index.ts';
+import { headStartMsOf, isAmongFirst, type MaintenanceScope } from './scope.ts';
 
 const MOVES_MAX = 1_024;
 /** A worker lists the delayed jobs each time that it begins to stand by. With more of them, it leaves them to the first. */
@@ -22,11 +22,11 @@ const DRIFT_MAX = 0.01;
 const QUIET_MS_MAX = 3_600_000;
 
 export class Delays {
-  readonly #scope: KeeperScope;
-  readonly #share: Share;
+  readonly #scope: MaintenanceScope;
+  readonly #share: PartitionAssignment;
   readonly #index: TicketIndex;
 
-  constructor(scope: KeeperScope, share: Share, wake: () => void) {
+  constructor(scope: MaintenanceScope, share: PartitionAssignment, wake: () => void) {
     this.#scope = scope;
     this.#share = share;
     this.#index = new TicketIndex(scope.client, scope.layout, 'delayed', (folder) => {
@@ -39,14 +39,14 @@ export class Delays {
   async step(): Promise<Next<never>> {
     const { roster, commits } = this.#scope;
     const index = this.#index;
-    await index.follow(isKeeper(roster) || (await this.#standsBy()) ? index.folders : []);
+    await index.follow(isAmongFirst(roster) || (await this.#standsBy()) ? index.folders : []);
     if (await index.listSome()) return AGAIN;
     const first = this.#first;
     if (first === undefined) return SLEEP;
     const quietMs = this.#quietMsFor(first);
     if (quietMs > 0) return pollUntil(quietMs, QUIET_MS_MAX);
     // Reading the time is a write. Those who stand by save it until a job seems overdue.
-    if (!isKeeper(roster) && commits.time.isKnown && this.#waitMsFor(first) > 0)
+    if (!isAmongFirst(roster) && commits.time.isKnown && this.#waitMsFor(first) > 0)
       return pollUntil(this.#waitMsFor(first), READING_AGE_MS_MAX);
     await commits.readTime();
     const moves: Promise<void>[] = [];

@@ -11,11 +11,11 @@ import { writeOp } from '../store/layout.ts';
 import { type Claim, Locator } from '../store/locate.ts';
 import { decodeNote, type JobRecord } from '../store/record.ts';
 import { toTicket } from '../store/ticket.ts';
-import { headStartMsOf, type KeeperScope } from './keeper.ts';
 import type { Outages } from './outages.ts';
+import { headStartMsOf, type MaintenanceScope } from './scope.ts';
 
 export class Recovery {
-  readonly #scope: KeeperScope;
+  readonly #scope: MaintenanceScope;
   readonly #outages: Outages;
   readonly #onCancelled: (record: JobRecord) => void;
   /** The roster for which the claims were last checked. */
@@ -26,7 +26,7 @@ export class Recovery {
   #toldOf = Number.NEGATIVE_INFINITY;
 
   /** @param onCancelled receives a job that has ended here, because it was cancelled while it ran */
-  constructor(scope: KeeperScope, outages: Outages, onCancelled: (record: JobRecord) => void) {
+  constructor(scope: MaintenanceScope, outages: Outages, onCancelled: (record: JobRecord) => void) {
     this.#onCancelled = onCancelled;
     this.#outages = outages;
     this.#scope = scope;

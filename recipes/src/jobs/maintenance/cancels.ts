@@ -9,13 +9,13 @@ import { Reader } from '../../requests/reader.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { deleteOp } from '../store/layout.ts';
-import type { KeeperScope } from './keeper.ts';
+import type { MaintenanceScope } from './scope.ts';
 
 /** The job of a claim may not have begun yet. */
 const SECOND_LOOK_MS = 100;
 
 export class Cancels {
-  readonly #scope: KeeperScope;
+  readonly #scope: MaintenanceScope;
   readonly #cancel: (claimPath: string) => boolean;
   readonly #watches: OneShotWatches;
   readonly #reader: Reader;
@@ -23,7 +23,7 @@ export class Cancels {
   #names: readonly string[] = [];
 
   /** @param cancel fires the signal of a job. False if no job runs under that claim. */
-  constructor(scope: KeeperScope, cancel: (claimPath: string) => boolean, wake: () => void) {
+  constructor(scope: MaintenanceScope, cancel: (claimPath: string) => boolean, wake: () => void) {
     this.#scope = scope;
     this.#cancel = cancel;
     this.#watches = new OneShotWatches(scope.client, wake);

@@ -1,17 +1,17 @@
 /** The operations that turn a waiting ticket into a claim, and the read of the job that follows them. */
 import { hasCode, type TransactionOp, type ZnodeData } from 'zookeeper-client-ts';
 import type { RefusedTransaction } from 'zookeeper-client-ts/internal';
-import type { Reader } from '../../requests/reader.ts';
-import type { Change } from '../store/change.ts';
-import type { Draft } from '../store/draft.ts';
-import { type JobLayout, writeOp } from '../store/layout.ts';
-import type { Claim } from '../store/locate.ts';
-import { decodeRecord, type JobRecord } from '../store/record.ts';
-import { readSuccessor } from '../store/successors.ts';
-import { KeyTurn } from './limits/key-turn.ts';
-import type { SlotTry } from './limits/slots.ts';
-import type { Roster } from './share/roster.ts';
-import type { Picked } from './share/ticket-folder.ts';
+import type { Reader } from '../../../requests/reader.ts';
+import type { Change } from '../../store/change.ts';
+import type { Draft } from '../../store/draft.ts';
+import { type JobLayout, writeOp } from '../../store/layout.ts';
+import type { Claim } from '../../store/locate.ts';
+import { decodeRecord, type JobRecord } from '../../store/record.ts';
+import { readSuccessor } from '../../store/successors.ts';
+import type { Roster } from '../assignment/roster.ts';
+import type { Picked } from '../assignment/ticket-folder.ts';
+import { KeyTurn } from '../limits/key-turn.ts';
+import type { SlotTry } from '../limits/slots.ts';
 
 /** The record's znode. `record` is undefined if it is damaged, or is that of another ticket. */
 export interface ReadJob {
@@ -21,18 +21,18 @@ export interface ReadJob {
 }
 
 /** Its result says whether the claim was made. */
-export class Take implements Change<boolean> {
+export class ClaimChange implements Change<boolean> {
   readonly bytes: number;
   readonly needsTime: boolean;
-  /** Whether the job is to run alone in its process, and does not. Set it before the take is committed. */
+  /** Whether the job is to run alone in its process, and does not. Set it before the claim is committed. */
   isShared = false;
-  /** False if a quota has refused the take before. Set it likewise. */
+  /** False if a quota has refused the claim before. Set it likewise. */
   hasRoom = true;
   /** That of a job which takes a seat differs from the one that was planned. */
   claim: Claim;
   readonly #layout: JobLayout;
   readonly #roster: Roster;
-  /** The settings that the take obeys. */
+  /** The settings that the claim obeys. */
   readonly #gate: TransactionOp;
   readonly #picked: Picked;
   readonly #planned: Claim;
@@ -105,7 +105,7 @@ export class Take implements Change<boolean> {
     return true;
   }
 
-  /** Whether the take has failed for a reason that is the job's own. */
+  /** Whether the claim has failed for a reason that is the job's own. */
   isStuck(error: unknown): boolean {
     return this.#isRefused || (this.#turn?.isUnreadable === true && hasCode(error, 'NO_AUTH'));
   }

@@ -1,8 +1,8 @@
 /** Tells from the sizes of a queue's folders whether znodes are missing. It lists no job, so it is cheap for any queue. */
 import type { Stat } from 'zookeeper-client-ts';
-import type { Reader } from '../../requests/reader.ts';
-import { type JobLayout, SHELVES } from '../store/layout.ts';
-import { sum } from '../store/listing.ts';
+import type { Reader } from '../../../requests/reader.ts';
+import { type JobLayout, SHELVES } from '../../store/layout.ts';
+import { sum } from '../../store/listing.ts';
 
 /** The links of more keys are not counted. */
 const KEYS_MAX = 1_000;

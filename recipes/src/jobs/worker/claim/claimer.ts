@@ -7,39 +7,39 @@
  */
 import { type CuratorFramework, hasCode, type SessionId, type Zxid } from 'zookeeper-client-ts';
 import { ChurnMap, isOutage, isSessionOver } from 'zookeeper-client-ts/internal';
-import type { Ownership } from '../../ownership/ownership.ts';
-import { Reader } from '../../requests/reader.ts';
-import { DeserializationError, deserialize } from '../../serializer/serializer.ts';
-import { GrowingPause } from '../../waiting/growing-pause.ts';
-import { pauseWhileOpen } from '../../waiting/pause.ts';
-import { type Next, PAUSE, SLEEP } from '../../waiting/recipe-loop.ts';
-import { TooManyCrashesError } from '../../work/failure-policy.ts';
-import { type JobPolicy, policyOf } from '../../work/job-policy.ts';
-import { toFailure } from '../../work/stored-failure.ts';
-import type { NotTaken, Place, Take as TakeResult } from '../../work/supply.ts';
-import type { JobStore } from '../store/job-store.ts';
-import type { JobLayout } from '../store/layout.ts';
-import type { Claim } from '../store/locate.ts';
-import type { JobRecord } from '../store/record.ts';
-import { scheduleOfTicket } from '../store/stored-schedule.ts';
-import { readTicket, type Ticket } from '../store/ticket.ts';
-import { ClaimWriter } from './claim-writer.ts';
-import { Company, patienceOf } from './company.ts';
-import { toDeadLetter } from './dead-letters.ts';
-import { Endings } from './endings.ts';
-import type { Lanes } from './lanes.ts';
-import type { Demand, Rate } from './limits/rate.ts';
-import type { Slots } from './limits/slots.ts';
-import type { Membership } from './membership.ts';
-import type { Ending, Run } from './run-end.ts';
-import { type AttemptScope, type Content, RunningJob } from './running-job.ts';
+import type { Ownership } from '../../../ownership/ownership.ts';
+import { Reader } from '../../../requests/reader.ts';
+import { DeserializationError, deserialize } from '../../../serializer/serializer.ts';
+import { GrowingPause } from '../../../waiting/growing-pause.ts';
+import { pauseWhileOpen } from '../../../waiting/pause.ts';
+import { type Next, PAUSE, SLEEP } from '../../../waiting/recipe-loop.ts';
+import { TooManyCrashesError } from '../../../work/failure-policy.ts';
+import { type JobPolicy, policyOf } from '../../../work/job-policy.ts';
+import { toFailure } from '../../../work/stored-failure.ts';
+import type { NotTaken, Place, Take } from '../../../work/supply.ts';
+import type { JobStore } from '../../store/job-store.ts';
+import type { JobLayout } from '../../store/layout.ts';
+import type { Claim } from '../../store/locate.ts';
+import type { JobRecord } from '../../store/record.ts';
+import { scheduleOfTicket } from '../../store/stored-schedule.ts';
+import { readTicket, type Ticket } from '../../store/ticket.ts';
+import type { PartitionAssignment } from '../assignment/partition-assignment.ts';
+import type { Roster } from '../assignment/roster.ts';
+import type { Picked } from '../assignment/ticket-folder.ts';
+import { ClaimWriter } from '../claim-writer.ts';
+import { toDeadLetter } from '../dead-letters.ts';
+import { Endings } from '../endings.ts';
+import { ProcessIsolation, patienceOf } from '../isolation/process-isolation.ts';
+import type { Lanes } from '../lanes.ts';
+import type { Demand, Rate } from '../limits/rate.ts';
+import type { Slots } from '../limits/slots.ts';
+import type { Membership } from '../membership.ts';
+import type { Outcome, Run } from '../run-end.ts';
+import { type AttemptScope, type Content, RunningJob } from '../running-job.ts';
+import { ClaimChange, type ReadJob } from './claim-change.ts';
 import type { SetAside } from './set-aside.ts';
-import type { Roster } from './share/roster.ts';
-import type { Share } from './share/share.ts';
-import type { Picked } from './share/ticket-folder.ts';
-import { type ReadJob, Take } from './take.ts';
 
-export interface TakerScope<T> {
+export interface ClaimerScope<T> {
   /** For bookkeeping, and bound to the worker's session. */
   readonly client: CuratorFramework;
   readonly sessionId: SessionId;
@@ -51,38 +51,38 @@ export interface TakerScope<T> {
   readonly membership: Membership;
   readonly lanes: Lanes;
   readonly roster: Roster;
-  readonly share: Share;
+  readonly assignment: PartitionAssignment;
   readonly aside: SetAside;
   readonly rate: Rate;
   readonly slots: Slots;
   /** Fires when the worker ends. */
   readonly signal: AbortSignal;
-  /** {@link Taker.next} may have a job. */
+  /** {@link Claimer.next} may have a job. */
   readonly wake: () => void;
-  /** {@link Share.step} has work. */
+  /** {@link PartitionAssignment.step} has work. */
   readonly onStepDue: () => void;
   /** A ticket had no record, so other znodes may be missing too. */
   readonly onDamage: () => void;
 }
 
 const NOT_TAKEN: NotTaken = { kind: 'deleted' };
-/** While so many endings wait for room, taking more jobs will hardly make any. */
+/** While so many outcomes wait for room, taking more jobs will hardly make any. */
 const WAITING_ENDINGS_MAX = 256;
 const MISSED_MAX = 256;
 /** Two misses of one job within this time are no chance. */
 const MISSED_MS = 1_000;
 const never = (): boolean => false;
 
-export class Taker<T, Result> implements AttemptScope<T> {
+export class Claimer<T, Result> implements AttemptScope<T> {
   readonly client: CuratorFramework;
   readonly sessionId: SessionId;
   readonly store: JobStore<T>;
   readonly policy: JobPolicy;
-  readonly #scope: TakerScope<T>;
+  readonly #scope: ClaimerScope<T>;
   readonly #reader: Reader;
   readonly #label: string;
-  readonly #company: Company;
-  readonly #endings: Endings;
+  readonly #company: ProcessIsolation;
+  readonly #outcomes: Endings;
   /** The attempts that have not ended. */
   readonly #running = new ChurnMap<RunningJob<T, Result>, Ownership>();
   /** The ticket for which the process is being cleared. */
@@ -95,7 +95,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
   #refusedAt: number | undefined;
   #isLost = false;
 
-  constructor(scope: TakerScope<T>) {
+  constructor(scope: ClaimerScope<T>) {
     const { client } = scope;
     this.client = client;
     this.sessionId = scope.sessionId;
@@ -104,20 +104,20 @@ export class Taker<T, Result> implements AttemptScope<T> {
     this.#scope = scope;
     this.#reader = new Reader(client);
     this.#label = Buffer.from(client.lockData).toString().slice(0, 200);
-    this.#company = Company.of(client.clock);
-    this.#endings = new Endings(client, scope.wake);
+    this.#company = ProcessIsolation.of(client.clock);
+    this.#outcomes = new Endings(client, scope.wake);
   }
 
-  next(place: Place): Promise<TakeResult<RunningJob<T, Result>>> | Next<never> {
-    const { roster, share, rate, slots, wake } = this.#scope;
+  next(place: Place): Promise<Take<RunningJob<T, Result>>> | Next<never> {
+    const { roster, assignment, rate, slots, wake } = this.#scope;
     if (roster.isPaused || this.#suspect?.isGone) this.#dropSuspect();
-    if (roster.isPaused || this.#endings.waiting >= WAITING_ENDINGS_MAX) return SLEEP;
+    if (roster.isPaused || this.#outcomes.waiting >= WAITING_ENDINGS_MAX) return SLEEP;
     if (this.#refusedAt !== undefined && this.client.clock.now() < this.#refusedAt + 1_000) return PAUSE;
     const picked = this.#suspect ?? this.#pick();
     if ('kind' in picked) return picked;
     const held = slots.wait() ?? rate.wait(this.#demand);
     if (held !== undefined) {
-      if (picked !== this.#suspect) share.holdBack(picked);
+      if (picked !== this.#suspect) assignment.holdBack(picked);
       return held;
     }
     // The index holds only tickets.
@@ -125,21 +125,21 @@ export class Taker<T, Result> implements AttemptScope<T> {
     const patienceMs = this.#patienceFor(ticket);
     const wait = this.#company.waitFor(this, wake, patienceMs);
     this.#suspect = wait !== undefined && patienceMs ? picked : undefined;
-    if (wait === undefined) return this.#take(picked, ticket, patienceMs, place);
+    if (wait === undefined) return this.#claim(picked, ticket, patienceMs, place);
     if (this.#suspect === undefined) picked.folder.putBack(picked);
     return wait;
   }
 
-  end(run: Run, ending: Ending, mayWait: () => boolean): Promise<JobRecord | undefined> {
+  end(run: Run, outcome: Outcome, mayWait: () => boolean): Promise<JobRecord | undefined> {
     run.writer.stop();
-    const stored = this.#store(run, ending, mayWait);
+    const stored = this.#store(run, outcome, mayWait);
     run.leave(stored);
     const tell = (record: JobRecord | undefined) => {
       // A cancelled job that was replaced has no end.
-      if (record && (record.end || !record.isCancelled)) this.store.onOutcome(record, Object(ending).thrown);
+      if (record && (record.end || !record.isCancelled)) this.store.onOutcome(record, Object(outcome).thrown);
     };
     // The caller receives the error.
-    this.#scope.slots.onEnding(stored.then(tell, () => undefined));
+    this.#scope.slots.onOutcome(stored.then(tell, () => undefined));
     return stored;
   }
 
@@ -157,7 +157,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
     await this.#putBack(run, new GrowingPause());
   }
 
-  /** The worker's znode is gone, so a keeper may give its jobs to others. */
+  /** The worker's znode is gone, so other workers may recover its jobs. */
   onLost(): void {
     this.#isLost = true;
     for (const held of [...this.#running.values()]) held.end('NODE_DELETED');
@@ -169,29 +169,29 @@ export class Taker<T, Result> implements AttemptScope<T> {
   }
 
   readonly #demand = (): Demand => {
-    const { share, concurrency, lanes } = this.#scope;
-    return { backlog: share.backlog, room: Math.max(concurrency - this.#running.size - lanes.first.takes, 1) };
+    const { assignment, concurrency, lanes } = this.#scope;
+    return { backlog: assignment.backlog, room: Math.max(concurrency - this.#running.size - lanes.first.takes, 1) };
   };
 
   /** A dead letter that can't be added must not make its job run again. */
-  #store(run: Run, ending: Ending, mayWait: () => boolean): Promise<JobRecord | undefined> {
+  #store(run: Run, outcome: Outcome, mayWait: () => boolean): Promise<JobRecord | undefined> {
     const { deadLetters } = this.#scope;
     const { record } = run;
-    const store = (stored: Ending) => this.#endings.store(run, stored, mayWait);
-    if (ending.kind !== 'failed' || deadLetters === undefined || record === undefined) return store(ending);
+    const store = (stored: Outcome) => this.#outcomes.store(run, stored, mayWait);
+    if (outcome.kind !== 'failed' || deadLetters === undefined || record === undefined) return store(outcome);
     const withLetter = async () =>
-      await store({ ...ending, followUps: [toDeadLetter(this.store, deadLetters, record, ending.error)] });
+      await store({ ...outcome, followUps: [toDeadLetter(this.store, deadLetters, record, outcome.error)] });
     return withLetter().catch((error: unknown) => {
       if (isOver(error)) throw error;
       this.store.report(error, record.ticket.id);
-      return store(ending);
+      return store(outcome);
     });
   }
 
   #pick(): Picked | Next<never> {
-    const { share, aside } = this.#scope;
+    const { assignment, aside } = this.#scope;
     for (;;) {
-      const picked = share.next();
+      const picked = assignment.next();
       if ('kind' in picked || !aside.keeps(picked)) return picked;
     }
   }
@@ -212,30 +212,30 @@ export class Taker<T, Result> implements AttemptScope<T> {
     this.#company.withdraw(this);
   }
 
-  async #take(
+  async #claim(
     picked: Picked,
     ticket: Ticket,
     patienceMs: number | undefined,
     place: Place,
-  ): Promise<TakeResult<RunningJob<T, Result>>> {
+  ): Promise<Take<RunningJob<T, Result>>> {
     const { layout, membership, lanes, roster, rate, slots } = this.#scope;
-    // A take must share the transaction of the ending whose slot it gets.
+    // A claim must share the transaction of the outcome whose slot it gets.
     const lane = roster.limits.concurrency === undefined ? lanes.choose() : lanes.first;
     const { commits } = lane;
     const planned: Claim = { path: layout.claimOf(membership.name, ticket), worker: membership.name, ticket };
     const isTrial = patienceMs !== undefined;
     const seat = this.#company.sit(isTrial ? { patienceMs, share: () => writer.share() } : undefined);
-    const take = new Take(layout, roster, picked, planned, slots.begin());
-    take.isShared = isTrial && !seat.isAlone;
-    take.hasRoom = this.#refusedAt === undefined;
-    const writer: ClaimWriter = new ClaimWriter(this.client.clock, commits, take, take.isShared);
+    const change = new ClaimChange(layout, roster, picked, planned, slots.begin());
+    change.isShared = isTrial && !seat.isAlone;
+    change.hasRoom = this.#refusedAt === undefined;
+    const writer: ClaimWriter = new ClaimWriter(this.client.clock, commits, change, change.isShared);
     const start = rate.use();
     let isClaimed = false;
     lane.takes++;
     try {
-      isClaimed = await commits.commit(take);
+      isClaimed = await commits.commit(change);
     } catch (error) {
-      this.#onTakeRefused(take, ticket, error);
+      this.#onClaimRefused(change, ticket, error);
     } finally {
       lane.takes--;
       if (isClaimed) picked.folder.forget(picked);
@@ -250,7 +250,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
     const token = lane.sender.zxid;
     const unread = {
       layout,
-      claim: take.claim,
+      claim: change.claim,
       commits,
       writer,
       startedAt: lane.sender.time,
@@ -261,7 +261,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
     };
     let read: ReadJob;
     try {
-      read = await take.read(this.#reader);
+      read = await change.read(this.#reader);
     } catch (error) {
       return this.#refuse(unread, error);
     }
@@ -284,9 +284,9 @@ export class Taker<T, Result> implements AttemptScope<T> {
     return NOT_TAKEN;
   }
 
-  /** @throws an error that every other take would meet too */
-  #onTakeRefused(take: Take, ticket: Ticket, error: unknown): void {
-    if (take.isStuck(error)) {
+  /** @throws an error that every other claim would meet too */
+  #onClaimRefused(change: ClaimChange, ticket: Ticket, error: unknown): void {
+    if (change.isStuck(error)) {
       this.store.report(error, ticket.id);
       this.#scope.aside.add(ticket);
     } else if (hasCode(error, 'QUOTA_EXCEEDED')) {
@@ -300,7 +300,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
     read: ReadJob,
     { token, patienceMs }: { readonly token: Zxid; readonly patienceMs: number | undefined },
     place: Place,
-  ): TakeResult<RunningJob<T, Result>> {
+  ): Take<RunningJob<T, Result>> {
     const { store, policy } = this;
     const { layout, claim, record } = run;
     const { id, serial, crashes } = claim.ticket;
@@ -348,8 +348,8 @@ export class Taker<T, Result> implements AttemptScope<T> {
     return this.#endUnseen(run, { kind: 'failed', thrown: error, error: toFailure(error), wasTried: false });
   }
 
-  #endUnseen(run: Run, ending: Ending): NotTaken {
-    this.end(run, ending, never).catch((error: unknown) => this.#refuse(run, error));
+  #endUnseen(run: Run, outcome: Outcome): NotTaken {
+    this.end(run, outcome, never).catch((error: unknown) => this.#refuse(run, error));
     return NOT_TAKEN;
   }
 
@@ -360,7 +360,7 @@ export class Taker<T, Result> implements AttemptScope<T> {
     return NOT_TAKEN;
   }
 
-  /** Resolves after the first try, and never rejects. If all fail, a keeper recovers the job when this worker has left. */
+  /** Resolves after the first try, and never rejects. If all fail, another worker recovers the job when this one has left. */
   async #putBack(run: Run, pause: GrowingPause): Promise<void> {
     const { signal } = this.#scope;
     try {

@@ -12,8 +12,8 @@ import { ENDED, type Ended, encodeKeep, type Keep, LINGER_MS } from '../store/ke
 import { writeOp } from '../store/layout.ts';
 import { type Folder, filledFolders, type Listed, listSorted, sizeOf } from '../store/listing.ts';
 import { readPrefixed, timeOf } from '../store/ticket.ts';
-import type { KeeperScope } from './keeper.ts';
 import { KeptBytes } from './kept-bytes.ts';
+import type { MaintenanceScope } from './scope.ts';
 
 export type { Keep };
 
@@ -39,7 +39,7 @@ const BYTES_LINGER_MS = 1_000;
 const NAMES_PER_MISS = 100;
 
 export class Retention {
-  readonly #scope: KeeperScope;
+  readonly #scope: MaintenanceScope;
   readonly #kept: readonly Kept[];
   readonly #reader: Reader;
   /** Jobs end by way of a claim, so one watch there tells when there may be work. A cancelled one waits for the next. */
@@ -47,7 +47,7 @@ export class Retention {
   #hasOffered = false;
   #sweptAt = Number.NEGATIVE_INFINITY;
 
-  constructor(scope: KeeperScope, keep: Readonly<Record<Ended, Keep>>, wake: () => void) {
+  constructor(scope: MaintenanceScope, keep: Readonly<Record<Ended, Keep>>, wake: () => void) {
     this.#scope = scope;
     this.#kept = ENDED.map((state) => {
       const bytes = new KeptBytes(scope, state, keep[state].bytes);

@@ -6,7 +6,7 @@
  * - A worker with room and no ticket helps: it follows some other partitions that have tickets.
  * - If hardly any has, it follows all, until a backlog forms again. It lets the owner of a new ticket try first.
  * - While jobs go by and none waits, it dozes (`lookout.ts`). It follows its own partitions, and those of one partner.
- * - In a backlog it also follows the partitions that its patrol finds neglected (`patrol.ts`).
+ * - In a backlog it also follows the partitions that their owners neglect (`work-stealing.ts`).
  *
  * What must always hold: a worker with room sleeps only while it knows of no ticket, and either follows all partitions
  * or dozes.
@@ -16,14 +16,14 @@ import { AGAIN, type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.
 import { sum } from '../../store/listing.ts';
 import { readTicket } from '../../store/ticket.ts';
 import { Lookout } from './lookout.ts';
-import { Patrol, type PatrolScope, STALLED_MS, sampleOf } from './patrol.ts';
 import { earlierOf, type Picked, type TicketFolder } from './ticket-folder.ts';
 import { TicketIndex } from './ticket-index.ts';
+import { STALLED_MS, type StealingScope, sampleOf, WorkStealing } from './work-stealing.ts';
 
-export interface ShareScope extends PatrolScope {
-  /** {@link Share.next} may have a ticket. */
+export interface AssignmentScope extends StealingScope {
+  /** {@link PartitionAssignment.next} may have a ticket. */
   readonly onTicket: () => void;
-  /** {@link Share.step} has work. */
+  /** {@link PartitionAssignment.step} has work. */
   readonly onStepDue: () => void;
 }
 
@@ -45,14 +45,14 @@ const STAYED_TRIPS = 8;
 /** A worker's turn at a new ticket comes some round trips after the owner's. These limit one such step. */
 const TURN_MS = { min: 4, max: 50 };
 
-export class Share {
+export class PartitionAssignment {
   /** Called when {@link followsAll} has changed. */
   onWidthChange: (() => void) | undefined;
-  readonly #scope: ShareScope;
+  readonly #scope: AssignmentScope;
   readonly #index: TicketIndex;
   readonly #reader: Reader;
   readonly #lookout: Lookout;
-  readonly #patrol: Patrol;
+  readonly #stealing: WorkStealing;
   #followsAll = false;
   /** Whether the last call of `next` has returned no ticket. */
   #hasRoom = false;
@@ -62,12 +62,12 @@ export class Share {
   /** The tickets that have arrived since the last step. */
   #arrivals = 0;
 
-  constructor(scope: ShareScope) {
+  constructor(scope: AssignmentScope) {
     this.#scope = scope;
     this.#reader = new Reader(scope.client);
     this.#index = new TicketIndex(scope.client, scope.layout, 'waiting', this.#onChange);
     this.#lookout = new Lookout(scope.client, scope.layout, scope.onStepDue);
-    this.#patrol = new Patrol(scope, this.#index);
+    this.#stealing = new WorkStealing(scope, this.#index);
   }
 
   get followsAll(): boolean {
@@ -82,7 +82,7 @@ export class Share {
   /** A limit of the queue does not let the ticket be tried now. */
   holdBack(picked: Picked): void {
     picked.folder.putBack(picked);
-    this.#patrol.noteHeldBack();
+    this.#stealing.noteHeldBack();
   }
 
   /** The ticket to try, or how to wait for one. */
@@ -110,8 +110,8 @@ export class Share {
     const pick = folder?.pick();
     this.#isHungry = pick === undefined && !isUncertain && turnAt === Number.POSITIVE_INFINITY;
     this.#hasRoom = pick === undefined;
-    const isPatrolSooner = pick !== undefined && this.#isInBacklog && this.#patrol.notePick(pick.name);
-    if (folder?.needsList || isPatrolSooner || (this.#isHungry && this.#isInBacklog)) onStepDue();
+    const isRoundSooner = pick !== undefined && this.#isInBacklog && this.#stealing.notePick(pick.name);
+    if (folder?.needsList || isRoundSooner || (this.#isHungry && this.#isInBacklog)) onStepDue();
     return pick ?? (Number.isFinite(turnAt) ? sleepFor(Math.ceil(turnAt - now)) : SLEEP);
   }
 
@@ -128,14 +128,14 @@ export class Share {
       this.#followAll(false);
       this.#helped = [];
     }
-    const isPatrolDue = client.clock.now() >= this.#patrol.dueAt;
-    // A worker that stays busy must find out too that the backlog is over, or it would patrol for ever.
-    if (this.#isInBacklog && (this.#isHungry || isPatrolDue) && this.#known === 0) await this.#findWork();
-    if (this.#isInBacklog && isPatrolDue) await this.#patrol.round();
+    const isRoundDue = client.clock.now() >= this.#stealing.dueAt;
+    // A worker that stays busy must find out too that the backlog is over, or it would look for work to steal for ever.
+    if (this.#isInBacklog && (this.#isHungry || isRoundDue) && this.#known === 0) await this.#findWork();
+    if (this.#isInBacklog && isRoundDue) await this.#stealing.round();
     await index.follow(this.#followsAll ? index.folders : this.#wanted());
     if (await index.listSome()) return AGAIN;
     this.#scope.onTicket();
-    const stepAt = this.#isInBacklog ? this.#patrol.dueAt : this.#lookout.stepAt;
+    const stepAt = this.#isInBacklog ? this.#stealing.dueAt : this.#lookout.stepAt;
     return Number.isFinite(stepAt) ? sleepFor(Math.max(Math.ceil(stepAt - client.clock.now()), 1)) : SLEEP;
   }
 
@@ -203,7 +203,7 @@ export class Share {
   #wanted(): TicketFolder[] {
     const helped = new Set(this.#helped);
     const isWanted = (folder: TicketFolder) =>
-      this.#lookout.isDozing ? this.#isPartners(folder) : helped.has(folder) || this.#patrol.needsHelp(folder);
+      this.#lookout.isDozing ? this.#isPartners(folder) : helped.has(folder) || this.#stealing.needsHelp(folder);
     return this.#index.folders.filter((folder) => this.#distanceTo(folder) === 0 || isWanted(folder));
   }
 

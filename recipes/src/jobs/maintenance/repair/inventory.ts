@@ -5,14 +5,14 @@
  */
 import { hasCode, type Stat } from 'zookeeper-client-ts';
 import { getOrCreate } from 'zookeeper-client-ts/internal';
-import { fromZnodeName } from '../../children/znode-names.ts';
-import { toGroups } from '../../requests/batches.ts';
-import type { Reader } from '../../requests/reader.ts';
-import type { JobLayout, Shelf } from '../store/layout.ts';
-import { filledFolders, firstToList, NAME_BYTES } from '../store/listing.ts';
-import { Locator } from '../store/locate.ts';
-import { decodeRecord } from '../store/record.ts';
-import { readPrefixed, readTicket, type Ticket } from '../store/ticket.ts';
+import { fromZnodeName } from '../../../children/znode-names.ts';
+import { toGroups } from '../../../requests/batches.ts';
+import type { Reader } from '../../../requests/reader.ts';
+import type { JobLayout, Shelf } from '../../store/layout.ts';
+import { filledFolders, firstToList, NAME_BYTES } from '../../store/listing.ts';
+import { Locator } from '../../store/locate.ts';
+import { decodeRecord } from '../../store/record.ts';
+import { readPrefixed, readTicket, type Ticket } from '../../store/ticket.ts';
 
 /** A ticket or a claim. */
 export interface Seen {

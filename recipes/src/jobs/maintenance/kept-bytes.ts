@@ -4,7 +4,7 @@ import type { Ended } from '../store/keep.ts';
 import { type Folder, listAll, NAMES_PER_MS, sizeOf, versionOf } from '../store/listing.ts';
 import { BytesWarning, HEADER_BYTES, MUCH_BYTES, RECORD_BYTES_MAX, recordBytes } from '../store/stored-bytes.ts';
 import { readPrefixed } from '../store/ticket.ts';
-import type { KeeperScope } from './keeper.ts';
+import type { MaintenanceScope } from './scope.ts';
 
 const STATS_MAX = 256;
 /** Without a limit, jobs whose number has not doubled are sampled so rarely. */
@@ -13,7 +13,7 @@ const SAMPLE_INTERVAL_MS = 60_000;
 export class KeptBytes {
   /** The newest ticket that exceeds the limit, together with the younger ones. It must go, and so must all older ones. */
   newestSurplus: string | undefined;
-  readonly #scope: KeeperScope;
+  readonly #scope: MaintenanceScope;
   readonly #state: Ended;
   readonly #limit: number;
   readonly #warning = new BytesWarning();
@@ -25,7 +25,7 @@ export class KeptBytes {
   /** With so many jobs, the next sample does not wait. */
   #suspectCount = 0;
 
-  constructor(scope: KeeperScope, state: Ended, limit: number) {
+  constructor(scope: MaintenanceScope, state: Ended, limit: number) {
     this.#scope = scope;
     this.#state = state;
     this.#limit = limit;

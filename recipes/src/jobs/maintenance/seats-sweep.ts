@@ -9,21 +9,21 @@ import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, pollUntil, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
 import type { Draft } from '../store/draft.ts';
-import type { KeeperScope } from './keeper.ts';
+import type { MaintenanceScope } from './scope.ts';
 
 const INTERVAL_MS = 30_000;
 /** Many keys are read less often. */
 const INTERVAL_MS_PER_KEY = 5;
 
 export class SeatsSweep {
-  readonly #scope: KeeperScope;
+  readonly #scope: MaintenanceScope;
   readonly #watches: OneShotWatches;
   /** By the monotonic clock. */
   #dueAt = Number.NEGATIVE_INFINITY;
   /** The limits for a key at the last whole sweep, as JSON. */
   #sweptUnder: string | undefined;
 
-  constructor(scope: KeeperScope, wake: () => void) {
+  constructor(scope: MaintenanceScope, wake: () => void) {
     this.#scope = scope;
     this.#watches = new OneShotWatches(scope.client, wake);
   }

@@ -3,10 +3,10 @@
  * This one tries a job again when its record or its permissions have changed, or after an hour.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { type Next, pollUntil, SLEEP } from '../../waiting/recipe-loop.ts';
-import type { JobLayout } from '../store/layout.ts';
-import type { Ticket } from '../store/ticket.ts';
-import type { Picked } from './share/ticket-folder.ts';
+import { type Next, pollUntil, SLEEP } from '../../../waiting/recipe-loop.ts';
+import type { JobLayout } from '../../store/layout.ts';
+import type { Ticket } from '../../store/ticket.ts';
+import type { Picked } from '../assignment/ticket-folder.ts';
 
 interface Entry {
   readonly path: string;

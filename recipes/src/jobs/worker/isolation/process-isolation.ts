@@ -2,20 +2,20 @@
  * The jobs of one process, in all its queues. A crash says nothing about a job that ran beside others. So a job that one
  * more crash would fail runs alone: the others end first, and no new one starts.
  *
- * Neither wait may stop the process, so both end after the job's patience. The job then runs in company, its claim says
+ * Neither wait may stop the process, so both end after the job's patience. The job then runs beside others, its claim says
  * so, and a crash does not fail it. Each such crash makes it more patient, until it has once been alone to the end.
  */
 import type { Clock } from 'zookeeper-client-ts';
 import { getOrCreate } from 'zookeeper-client-ts/internal';
-import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
+import { type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
 
 const FIRST_PATIENCE_MS = 1_500;
 const PATIENCE_GROWTH = 8;
 const PATIENCE_MS_MAX = 3_600_000;
 /** Another process may take the job for which we wait. */
 const LOOK_MS = 250;
-/** A job that is alone gets so long to store its ending, even beyond its patience. */
-const ENDING_MS = 1_000;
+/** A job that is alone gets so long to store its outcome, even beyond its patience. */
+const OUTCOME_MS = 1_000;
 
 /** For a job that one more crash would fail. One that has never crashed makes nobody wait. */
 export function patienceOf(crashes: number, maxCrashes: number): number {
@@ -23,7 +23,7 @@ export function patienceOf(crashes: number, maxCrashes: number): number {
   return Math.min(FIRST_PATIENCE_MS * PATIENCE_GROWTH ** (crashes - Math.max(maxCrashes - 1, 1)), PATIENCE_MS_MAX);
 }
 
-/** A job's place in the process, from its take to the end of its work. */
+/** A job's place in the process, from its claim to the end of its work. */
 export interface Seat {
   readonly isAlone: boolean;
   /**
@@ -46,9 +46,9 @@ type State =
 
 const OPEN: State = { kind: 'open' };
 /** A process has one clock. */
-const companies = new WeakMap<Clock, Company>();
+const byClock = new WeakMap<Clock, ProcessIsolation>();
 
-export class Company {
+export class ProcessIsolation {
   readonly #clock: Clock;
   #state = OPEN;
   #size = 0;
@@ -60,8 +60,8 @@ export class Company {
     this.#clock = clock;
   }
 
-  static of(clock: Clock): Company {
-    return getOrCreate(companies, clock, () => new Company(clock));
+  static of(clock: Clock): ProcessIsolation {
+    return getOrCreate(byClock, clock, () => new ProcessIsolation(clock));
   }
 
   /**
@@ -112,7 +112,7 @@ export class Company {
       const state = this.#state;
       if (!isSeated || stored === undefined || (state.kind !== 'alone' && state.kind !== 'sharing')) return free();
       if (state.kind === 'alone')
-        this.#state = { ...state, until: Math.max(state.until, this.#clock.now() + ENDING_MS) };
+        this.#state = { ...state, until: Math.max(state.until, this.#clock.now() + OUTCOME_MS) };
       stored.then(free, free);
     };
     const seat = { isAlone: this.#size++ === 0, leave };

@@ -2,14 +2,14 @@
  * The transactions of one repair. Each checks the znode `repair`, and writes to `blocked` at the version that was read
  * before the inventory.
  *
- * What must always hold: the turn ends if a line is cut meanwhile. Its later jobs would be restored before those just cut.
+ * What must always hold: the lock ends if a line is cut meanwhile. Its later jobs would be restored before those just cut.
  */
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, counterAfter, type TransactionOutcome, tryTransaction } from 'zookeeper-client-ts/internal';
-import { type JobLayout, writeOp } from '../store/layout.ts';
-import { SHED } from '../store/room.ts';
+import { type JobLayout, writeOp } from '../../store/layout.ts';
+import { SHED } from '../../store/room.ts';
 
-export class Turn {
+export class RepairLock {
   readonly #client: CuratorFramework;
   readonly #layout: JobLayout;
   readonly #ending = new AbortController();
@@ -21,7 +21,7 @@ export class Turn {
     this.#version = layout.shedMark?.version;
   }
 
-  /** Fires when the turn has ended. */
+  /** Fires when the lock has ended. */
   get signal(): AbortSignal {
     return this.#ending.signal;
   }
