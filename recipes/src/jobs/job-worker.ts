@@ -174,6 +174,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     const shared = { layout, membership, lanes, roster, assignment, aside, rate, slots };
     const claimer = new Claimer<T, Result>({
       ...shared,
+      tickets: assignment,
       client,
       sessionId,
       store,

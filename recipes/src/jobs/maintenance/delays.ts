@@ -1,7 +1,8 @@
 /**
  * Moves delayed jobs to the waiting ones when the servers' clock says that they are due. The first workers do that.
- * They may be frozen, so each worker that follows all partitions stands by: an idle one, or the lookout of the dozers.
+ * They may be frozen, so some others stand by, such as the idle ones.
  */
+
 import { Reader } from '../../requests/reader.ts';
 import { AGAIN, type Next, pollUntil, SLEEP } from '../../waiting/recipe-loop.ts';
 import { READING_AGE_MS_MAX } from '../../work/server-time.ts';
@@ -9,10 +10,19 @@ import { createOp } from '../store/layout.ts';
 import { sum } from '../store/listing.ts';
 import { isTick } from '../store/stored-schedule.ts';
 import { readPrefixed, type Ticket, timeOf } from '../store/ticket.ts';
-import type { PartitionAssignment } from '../worker/assignment/partition-assignment.ts';
-import { earlierOf, type Picked, type TicketFolder } from '../worker/assignment/ticket-folder.ts';
+import { earlierOf, type TicketFolder } from '../worker/assignment/ticket-folder.ts';
 import { TicketIndex } from '../worker/assignment/ticket-index.ts';
+import type { Picked } from '../worker/ticket-source.ts';
 import { headStartMsOf, isAmongFirst, type MaintenanceScope } from './scope.ts';
+
+/** Decides whether a worker that is not among the first follows the delayed jobs too. */
+export interface Standby {
+  readonly standsBy: boolean;
+  /** {@link Delays} sets it. Call it when {@link standsBy} has changed. */
+  onStandbyChange: (() => void) | undefined;
+  /** A delayed job has arrived. Each costs an event, so many of them are a reason to stop standing by. */
+  noteArrival(): void;
+}
 
 const MOVES_MAX = 1_024;
 /** A worker lists the delayed jobs each time that it begins to stand by. With more of them, it leaves them to the first. */
@@ -23,17 +33,17 @@ const QUIET_MS_MAX = 3_600_000;
 
 export class Delays {
   readonly #scope: MaintenanceScope;
-  readonly #share: PartitionAssignment;
+  readonly #standby: Standby;
   readonly #index: TicketIndex;
 
-  constructor(scope: MaintenanceScope, share: PartitionAssignment, wake: () => void) {
+  constructor(scope: MaintenanceScope, standby: Standby, wake: () => void) {
     this.#scope = scope;
-    this.#share = share;
+    this.#standby = standby;
     this.#index = new TicketIndex(scope.client, scope.layout, 'delayed', (folder) => {
-      if (folder !== undefined) share.noteArrival();
+      if (folder !== undefined) standby.noteArrival();
       wake();
     });
-    share.onWidthChange = wake;
+    standby.onStandbyChange = wake;
   }
 
   async step(): Promise<Next<never>> {
@@ -87,7 +97,7 @@ export class Delays {
 
   async #standsBy(): Promise<boolean> {
     const { client, layout } = this.#scope;
-    if (!this.#share.followsAll) return false;
+    if (!this.#standby.standsBy) return false;
     if (this.#index.followed.length > 0) return true;
     return sum(await new Reader(client).sizes(layout.foldersOf('delayed'))) <= STANDBY_TICKETS_MAX;
   }

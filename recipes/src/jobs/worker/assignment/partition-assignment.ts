@@ -11,12 +11,14 @@
  * What must always hold: a worker with room sleeps only while it knows of no ticket, and either follows all partitions
  * or dozes.
  */
+
 import { Reader } from '../../../requests/reader.ts';
 import { AGAIN, type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
 import { sum } from '../../store/listing.ts';
 import { readTicket } from '../../store/ticket.ts';
+import type { Picked, TicketSource } from '../ticket-source.ts';
 import { Lookout } from './lookout.ts';
-import { earlierOf, type Picked, type TicketFolder } from './ticket-folder.ts';
+import { earlierOf, type TicketFolder } from './ticket-folder.ts';
 import { TicketIndex } from './ticket-index.ts';
 import { STALLED_MS, type StealingScope, sampleOf, WorkStealing } from './work-stealing.ts';
 
@@ -45,9 +47,9 @@ const STAYED_TRIPS = 8;
 /** A worker's turn at a new ticket comes some round trips after the owner's. These limit one such step. */
 const TURN_MS = { min: 4, max: 50 };
 
-export class PartitionAssignment {
-  /** Called when {@link followsAll} has changed. */
-  onWidthChange: (() => void) | undefined;
+export class PartitionAssignment implements TicketSource {
+  /** Called when {@link standsBy} has changed. */
+  onStandbyChange: (() => void) | undefined;
   readonly #scope: AssignmentScope;
   readonly #index: TicketIndex;
   readonly #reader: Reader;
@@ -70,22 +72,20 @@ export class PartitionAssignment {
     this.#stealing = new WorkStealing(scope, this.#index);
   }
 
-  get followsAll(): boolean {
+  /** A worker that follows all partitions stands by for the delayed jobs too. */
+  get standsBy(): boolean {
     return this.#followsAll;
   }
 
-  /** About how many jobs wait in the whole queue, if one ticket is picked. */
   get backlog(): number {
     return (this.#known + 1) * (this.#followsAll ? 1 : this.#scope.roster.workers.length);
   }
 
-  /** A limit of the queue does not let the ticket be tried now. */
   holdBack(picked: Picked): void {
     picked.folder.putBack(picked);
     this.#stealing.noteHeldBack();
   }
 
-  /** The ticket to try, or how to wait for one. */
   next(): Picked | Next<never> {
     const { client, onStepDue } = this.#scope;
     const now = client.clock.now();
@@ -197,7 +197,7 @@ export class PartitionAssignment {
   #followAll(followsAll: boolean): void {
     if (followsAll === this.#followsAll) return;
     this.#followsAll = followsAll;
-    this.onWidthChange?.();
+    this.onStandbyChange?.();
   }
 
   #wanted(): TicketFolder[] {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Clock } from 'zookeeper-client-ts';
-import { type Picked, TicketFolder } from './ticket-folder.ts';
+import type { Picked } from '../ticket-source.ts';
+import { TicketFolder } from './ticket-folder.ts';
 
 /** A followed folder whose only ticket, `a`, is picked. */
 function withPick() {

@@ -5,14 +5,7 @@
  */
 import type { Clock } from 'zookeeper-client-ts';
 import { ChurnMap } from 'zookeeper-client-ts/internal';
-
-/** A ticket that this worker is trying to move. */
-export interface Picked {
-  readonly folder: TicketFolder;
-  readonly name: string;
-  /** Somebody has deleted it. */
-  isGone: boolean;
-}
+import type { Picked, PickedFolder } from '../ticket-source.ts';
 
 /** What the folders of one index share. */
 export interface FolderScope {
@@ -23,7 +16,7 @@ export interface FolderScope {
   readonly occupied: Set<TicketFolder>;
 }
 
-export class TicketFolder {
+export class TicketFolder implements PickedFolder {
   readonly number: number;
   readonly path: string;
   /** How many children the server had at the last read. */

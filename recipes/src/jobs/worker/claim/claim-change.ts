@@ -9,9 +9,9 @@ import type { Claim } from '../../store/locate.ts';
 import { decodeRecord, type JobRecord } from '../../store/record.ts';
 import { readSuccessor } from '../../store/successors.ts';
 import type { Roster } from '../assignment/roster.ts';
-import type { Picked } from '../assignment/ticket-folder.ts';
 import { KeyTurn } from '../limits/key-turn.ts';
 import type { SlotTry } from '../limits/slots.ts';
+import type { Picked } from '../ticket-source.ts';
 
 /** The record's znode. `record` is undefined if it is damaged, or is that of another ticket. */
 export interface ReadJob {

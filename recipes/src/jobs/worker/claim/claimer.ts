@@ -23,9 +23,7 @@ import type { Claim } from '../../store/locate.ts';
 import type { JobRecord } from '../../store/record.ts';
 import { scheduleOfTicket } from '../../store/stored-schedule.ts';
 import { readTicket, type Ticket } from '../../store/ticket.ts';
-import type { PartitionAssignment } from '../assignment/partition-assignment.ts';
 import type { Roster } from '../assignment/roster.ts';
-import type { Picked } from '../assignment/ticket-folder.ts';
 import { ClaimWriter } from '../claim-writer.ts';
 import { toDeadLetter } from '../dead-letters.ts';
 import { Endings } from '../endings.ts';
@@ -36,6 +34,7 @@ import type { Slots } from '../limits/slots.ts';
 import type { Membership } from '../membership.ts';
 import type { Outcome, Run } from '../run-end.ts';
 import { type AttemptScope, type Content, RunningJob } from '../running-job.ts';
+import type { Picked, TicketSource } from '../ticket-source.ts';
 import { ClaimChange, type ReadJob } from './claim-change.ts';
 import type { SetAside } from './set-aside.ts';
 
@@ -51,7 +50,7 @@ export interface ClaimerScope<T> {
   readonly membership: Membership;
   readonly lanes: Lanes;
   readonly roster: Roster;
-  readonly assignment: PartitionAssignment;
+  readonly tickets: TicketSource;
   readonly aside: SetAside;
   readonly rate: Rate;
   readonly slots: Slots;
@@ -59,7 +58,7 @@ export interface ClaimerScope<T> {
   readonly signal: AbortSignal;
   /** {@link Claimer.next} may have a job. */
   readonly wake: () => void;
-  /** {@link PartitionAssignment.step} has work. */
+  /** The background task of the ticket source has work. */
   readonly onStepDue: () => void;
   /** A ticket had no record, so other znodes may be missing too. */
   readonly onDamage: () => void;
@@ -109,7 +108,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
   }
 
   next(place: Place): Promise<Take<RunningJob<T, Result>>> | Next<never> {
-    const { roster, assignment, rate, slots, wake } = this.#scope;
+    const { roster, tickets, rate, slots, wake } = this.#scope;
     if (roster.isPaused || this.#suspect?.isGone) this.#dropSuspect();
     if (roster.isPaused || this.#outcomes.waiting >= WAITING_ENDINGS_MAX) return SLEEP;
     if (this.#refusedAt !== undefined && this.client.clock.now() < this.#refusedAt + 1_000) return PAUSE;
@@ -117,10 +116,9 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     if ('kind' in picked) return picked;
     const held = slots.wait() ?? rate.wait(this.#demand);
     if (held !== undefined) {
-      if (picked !== this.#suspect) assignment.holdBack(picked);
+      if (picked !== this.#suspect) tickets.holdBack(picked);
       return held;
     }
-    // The index holds only tickets.
     const ticket = readTicket(picked.name) as Ticket;
     const patienceMs = this.#patienceFor(ticket);
     const wait = this.#company.waitFor(this, wake, patienceMs);
@@ -169,8 +167,8 @@ export class Claimer<T, Result> implements AttemptScope<T> {
   }
 
   readonly #demand = (): Demand => {
-    const { assignment, concurrency, lanes } = this.#scope;
-    return { backlog: assignment.backlog, room: Math.max(concurrency - this.#running.size - lanes.first.takes, 1) };
+    const { tickets, concurrency, lanes } = this.#scope;
+    return { backlog: tickets.backlog, room: Math.max(concurrency - this.#running.size - lanes.first.takes, 1) };
   };
 
   /** A dead letter that can't be added must not make its job run again. */
@@ -189,9 +187,9 @@ export class Claimer<T, Result> implements AttemptScope<T> {
   }
 
   #pick(): Picked | Next<never> {
-    const { assignment, aside } = this.#scope;
+    const { tickets, aside } = this.#scope;
     for (;;) {
-      const picked = assignment.next();
+      const picked = tickets.next();
       if ('kind' in picked || !aside.keeps(picked)) return picked;
     }
   }

@@ -6,7 +6,7 @@ import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { type Next, pollUntil, SLEEP } from '../../../waiting/recipe-loop.ts';
 import type { JobLayout } from '../../store/layout.ts';
 import type { Ticket } from '../../store/ticket.ts';
-import type { Picked } from '../assignment/ticket-folder.ts';
+import type { Picked } from '../ticket-source.ts';
 
 interface Entry {
   readonly path: string;
