@@ -5,6 +5,7 @@
  * - Every claim of the worker has an owner in this process, which ends it, or at last puts the job back.
  * - A job's trouble stays with that job: it fails, or is set aside. The other jobs go on.
  */
+
 import { type CuratorFramework, hasCode, type SessionId, type Zxid } from 'zookeeper-client-ts';
 import { ChurnMap, isOutage, isSessionOver } from 'zookeeper-client-ts/internal';
 import type { Ownership } from '../../../ownership/ownership.ts';
@@ -27,7 +28,7 @@ import type { Roster } from '../assignment/roster.ts';
 import { ClaimWriter } from '../claim-writer.ts';
 import { toDeadLetter } from '../dead-letters.ts';
 import { Endings } from '../endings.ts';
-import { ProcessIsolation, patienceOf } from '../isolation/process-isolation.ts';
+import { type Admission, WorkerIsolation } from '../isolation/worker-isolation.ts';
 import type { Lanes } from '../lanes.ts';
 import type { Demand, Rate } from '../limits/rate.ts';
 import type { Slots } from '../limits/slots.ts';
@@ -80,14 +81,10 @@ export class Claimer<T, Result> implements AttemptScope<T> {
   readonly #scope: ClaimerScope<T>;
   readonly #reader: Reader;
   readonly #label: string;
-  readonly #company: ProcessIsolation;
+  readonly #isolation: WorkerIsolation;
   readonly #outcomes: Endings;
   /** The attempts that have not ended. */
   readonly #running = new ChurnMap<RunningJob<T, Result>, Ownership>();
-  /** The ticket for which the process is being cleared. */
-  #suspect: Picked | undefined;
-  /** The serials of the jobs that have used up their crashes, but had the last one in company. A key's rate renames tickets. */
-  readonly #unproven = new Set<string>();
   /** By the job's id: the last ticket that was gone when we came for it. */
   readonly #missed = new Map<string, { readonly serial: string; readonly at: number }>();
   /** When a quota last left no room for a take, by the monotonic clock. Undefined after a take. */
@@ -103,29 +100,25 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     this.#scope = scope;
     this.#reader = new Reader(client);
     this.#label = Buffer.from(client.lockData).toString().slice(0, 200);
-    this.#company = ProcessIsolation.of(client.clock);
+    this.#isolation = new WorkerIsolation(client.clock, scope.policy.maxCrashes, scope.wake);
     this.#outcomes = new Endings(client, scope.wake);
   }
 
   next(place: Place): Promise<Take<RunningJob<T, Result>>> | Next<never> {
-    const { roster, tickets, rate, slots, wake } = this.#scope;
-    if (roster.isPaused || this.#suspect?.isGone) this.#dropSuspect();
+    const { roster, tickets, rate, slots } = this.#scope;
+    const isolation = this.#isolation;
+    if (roster.isPaused || isolation.suspect?.isGone) isolation.withdraw();
     if (roster.isPaused || this.#outcomes.waiting >= WAITING_ENDINGS_MAX) return SLEEP;
     if (this.#refusedAt !== undefined && this.client.clock.now() < this.#refusedAt + 1_000) return PAUSE;
-    const picked = this.#suspect ?? this.#pick();
+    const picked = isolation.suspect ?? this.#pick();
     if ('kind' in picked) return picked;
     const held = slots.wait() ?? rate.wait(this.#demand);
     if (held !== undefined) {
-      if (picked !== this.#suspect) tickets.holdBack(picked);
+      if (picked !== isolation.suspect) tickets.holdBack(picked);
       return held;
     }
     const ticket = readTicket(picked.name) as Ticket;
-    const patienceMs = this.#patienceFor(ticket);
-    const wait = this.#company.waitFor(this, wake, patienceMs);
-    this.#suspect = wait !== undefined && patienceMs ? picked : undefined;
-    if (wait === undefined) return this.#claim(picked, ticket, patienceMs, place);
-    if (this.#suspect === undefined) picked.folder.putBack(picked);
-    return wait;
+    return isolation.waitFor(picked, ticket) ?? this.#claim(picked, ticket, place);
   }
 
   end(run: Run, outcome: Outcome, mayWait: () => boolean): Promise<JobRecord | undefined> {
@@ -162,7 +155,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
   }
 
   close(): void {
-    this.#dropSuspect();
+    this.#isolation.withdraw();
     if (this.store.client.lifecycle === 'STOPPED') for (const held of [...this.#running.values()]) void held.release();
   }
 
@@ -194,37 +187,15 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     }
   }
 
-  /** Undefined unless one more crash would fail the job. */
-  #patienceFor({ serial, crashes }: Ticket): number | undefined {
-    const { maxCrashes } = this.policy;
-    if (crashes < maxCrashes - 1) return undefined;
-    // Only its record tells whether it runs again at all.
-    return crashes < maxCrashes || this.#unproven.has(serial) ? patienceOf(crashes, maxCrashes) : 0;
-  }
-
-  #dropSuspect(): void {
-    const suspect = this.#suspect;
-    this.#suspect = undefined;
-    suspect?.folder.putBack(suspect);
-    if (suspect?.isGone) this.#unproven.delete((readTicket(suspect.name) as Ticket).serial);
-    this.#company.withdraw(this);
-  }
-
-  async #claim(
-    picked: Picked,
-    ticket: Ticket,
-    patienceMs: number | undefined,
-    place: Place,
-  ): Promise<Take<RunningJob<T, Result>>> {
+  async #claim(picked: Picked, ticket: Ticket, place: Place): Promise<Take<RunningJob<T, Result>>> {
     const { layout, membership, lanes, roster, rate, slots } = this.#scope;
     // A claim must share the transaction of the outcome whose slot it gets.
     const lane = roster.limits.concurrency === undefined ? lanes.choose() : lanes.first;
     const { commits } = lane;
     const planned: Claim = { path: layout.claimOf(membership.name, ticket), worker: membership.name, ticket };
-    const isTrial = patienceMs !== undefined;
-    const seat = this.#company.sit(isTrial ? { patienceMs, share: () => writer.share() } : undefined);
+    const admission = this.#isolation.admit(ticket, () => writer.share());
     const change = new ClaimChange(layout, roster, picked, planned, slots.begin());
-    change.isShared = isTrial && !seat.isAlone;
+    change.isShared = admission.isShared;
     change.hasRoom = this.#refusedAt === undefined;
     const writer: ClaimWriter = new ClaimWriter(this.client.clock, commits, change, change.isShared);
     const start = rate.use();
@@ -238,7 +209,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
       lane.takes--;
       if (isClaimed) picked.folder.forget(picked);
       else picked.folder.putBack(picked);
-      if (!isClaimed) seat.leave();
+      if (!isClaimed) admission.leave();
       if (!isClaimed && start !== undefined) rate.giveBack(start);
       if (picked.folder.needsList) this.#scope.onStepDue();
     }
@@ -255,7 +226,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
       record: undefined,
       version: undefined,
       worker: this.#label,
-      leave: seat.leave,
+      leave: admission.leave,
     };
     let read: ReadJob;
     try {
@@ -266,7 +237,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     const waiting = lanes.inTurn(lane);
     if (waiting !== undefined) await waiting;
     const run = { ...unread, record: read.record, version: read.znode?.stat.version };
-    return this.#begin(run, read, { token, patienceMs }, place);
+    return this.#begin(run, read, token, admission, place);
   }
 
   /** A job that is replaced more quickly than a worker can take it would never run. */
@@ -293,17 +264,12 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     } else if (!this.#isLost) throw error;
   }
 
-  #begin(
-    run: Run,
-    read: ReadJob,
-    { token, patienceMs }: { readonly token: Zxid; readonly patienceMs: number | undefined },
-    place: Place,
-  ): Take<RunningJob<T, Result>> {
+  #begin(run: Run, read: ReadJob, token: Zxid, admission: Admission, place: Place): Take<RunningJob<T, Result>> {
     const { store, policy } = this;
     const { layout, claim, record } = run;
-    const { id, serial, crashes } = claim.ticket;
+    const { id, crashes } = claim.ticket;
     const path = layout.recordOf(id);
-    this.#unproven.delete(serial);
+    this.#isolation.forget(claim.ticket);
     if (read.isDamaged) {
       const schedule = scheduleOfTicket(claim.ticket);
       const damaged = { ticket: claim.ticket, addedAt: read.znode?.stat.ctime ?? 0, data: read.znode?.data, schedule };
@@ -311,13 +277,11 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     }
     if (read.znode === undefined) this.#scope.onDamage();
     if (record?.data === undefined || record.isCancelled) return this.#endUnseen(run, { kind: 'released' });
-    if (crashes >= policy.maxCrashes && record.crashedInCompany !== true) {
+    const verdict = this.#isolation.judge(claim.ticket, record, admission);
+    if (verdict === 'isolate') return this.#endUnseen(run, { kind: 'released' });
+    if (verdict === 'fail') {
       const problem = `its worker died or lost its session ${crashes} times (maxCrashes)`;
       return this.#fail(run, new TooManyCrashesError(problem));
-    }
-    if (crashes >= policy.maxCrashes && !patienceMs) {
-      this.#unproven.add(serial);
-      return this.#endUnseen(run, { kind: 'released' });
     }
     let content: Omit<Content<T>, 'token'>;
     try {
