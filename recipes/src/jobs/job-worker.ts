@@ -2,6 +2,7 @@
  * A worker in one session: it joins the queue, supplies a `QueueConsumer` with jobs, and does its part of the
  * maintenance. It breaks only if its znode is gone. Its jobs' signals then fire, and another worker recovers the claims.
  */
+
 import { type CuratorFramework, hasCode, type SessionId, type SessionScope } from 'zookeeper-client-ts';
 import { bookkeeping, type RefusedTransaction } from 'zookeeper-client-ts/internal';
 import { Reader } from '../requests/reader.ts';
@@ -17,6 +18,8 @@ import { Repair } from './maintenance/repair/repair.ts';
 import { type Keep, Retention } from './maintenance/retention.ts';
 import { maintenanceCommits } from './maintenance/scope.ts';
 import { SeatsSweep } from './maintenance/seats-sweep.ts';
+import { Room } from './quota/room.ts';
+import { WorkerQuota } from './quota/worker-quota.ts';
 import type { JobStore } from './store/job-store.ts';
 import { JobLayout } from './store/layout.ts';
 import { PartitionAssignment } from './worker/assignment/partition-assignment.ts';
@@ -47,6 +50,7 @@ interface Parts<T, Result> {
   readonly aside: SetAside;
   readonly rate: Rate;
   readonly slots: Slots;
+  readonly quota: WorkerQuota;
   readonly repair: Repair;
   readonly claimer: Claimer<T, Result>;
 }
@@ -118,12 +122,12 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     const found = this.#parts?.layout ?? (await this.#findQueue());
     if (found === undefined) return;
     this.#parts ??= this.#assemble(found);
-    const { membership, lanes } = this.#parts;
+    const { membership, lanes, quota } = this.#parts;
     try {
       await membership.join();
     } catch (error) {
       if (hasCode(error, 'NO_NODE')) return this.#break();
-      if (hasCode(error, 'QUOTA_EXCEEDED') && (await this.#makeRoom())) return;
+      if (await quota.onJoinRefused(error)) return;
       throw error;
     }
     // The queue may have been made anew since it was read. From now on that takes the worker's znode with it.
@@ -171,7 +175,10 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     const aside = new SetAside(client, layout, this.#loops.aside.wake, onStepDue);
     const limits = { client, layout, roster, time, mend: this.#mend, wake };
     const [rate, slots] = [new Rate(limits, this.#loops.rate.wake), new Slots(limits, this.#loops.slots.wake)];
-    const shared = { layout, membership, lanes, roster, assignment, aside, rate, slots };
+    const room = Room.of(store);
+    const onShed = () => this.#hurryRepair();
+    const quota = new WorkerQuota({ client, layout, room, time, report: store.report, wake, onShed });
+    const shared = { layout, membership, lanes, roster, assignment, aside, rate, slots, quota };
     const claimer = new Claimer<T, Result>({
       ...shared,
       tickets: assignment,
@@ -189,7 +196,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     return {
       ...shared,
       claimer,
-      repair: new Repair({ client, store, layout, roster, signal }, this.#loops.repair.wake),
+      repair: new Repair({ client, store, room, layout, roster, signal }, this.#loops.repair.wake),
     };
   }
 
@@ -243,25 +250,14 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
 
   readonly #mend = async (refusal: RefusedTransaction): Promise<boolean> => {
     const { op, code } = refusal;
-    if (this.#store.lacksRoom(refusal)) return await this.#makeRoom();
-    if (code !== 'NO_NODE') return false;
-    const { extension, extras } = (this.#parts as Parts<T, Result>).layout;
+    const { layout, quota } = this.#parts as Parts<T, Result>;
+    if (code !== 'NO_NODE') return await quota.makeRoom(refusal);
+    const { extension, extras } = layout;
     const isExtra = op.path === extension || extras.includes(op.path);
     // Only a link, which is sequential, has a parent that comes and goes.
     const hasNoFolder = op.kind === 'create' && op.mode === undefined;
     return (isExtra || hasNoFolder) && (await this.#store.find())?.version === 2 && isExtra;
   };
-
-  async #makeRoom(): Promise<boolean> {
-    const { layout, lanes } = this.#parts as Parts<T, Result>;
-    const { room } = this.#store;
-    if (await room.dropDone(layout, lanes.first.commits.time)) return true;
-    await room.shut(layout);
-    if (await room.dropDone(layout)) return true;
-    if (!(await room.shed(layout))) return false;
-    this.#hurryRepair();
-    return true;
-  }
 
   #hurryRepair(evidence?: string): void {
     this.#parts?.repair.hurry(evidence);

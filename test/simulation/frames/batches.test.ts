@@ -1,8 +1,8 @@
 /** Every call that batches keeps within the client's limits of requests and replies. */
 import { describe, expect, it } from 'vitest';
 import * as recipes from 'zookeeper-recipes-ts';
+import { Room } from '../../../recipes/src/jobs/quota/room.ts';
 import { JobLayout } from '../../../recipes/src/jobs/store/layout.ts';
-import { Room } from '../../../recipes/src/jobs/store/room.ts';
 import { BYTES_MAX, play, range, type Scene } from './frames.fixture.ts';
 
 const COUNT = 200;

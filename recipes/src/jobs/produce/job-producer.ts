@@ -6,6 +6,7 @@ import { getOrCreate, onAbort } from 'zookeeper-client-ts/internal';
 import { ExactlyOnce } from '../../work/exactly-once.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import type { AwaitedJob } from '../inspect/job-result.ts';
+import { ProducerQuota } from '../quota/producer-quota.ts';
 import { CHANGES_MAX, Commits } from '../store/commits.ts';
 import { destroyQueue } from '../store/destroy.ts';
 import type { Draft, DraftJob } from '../store/draft.ts';
@@ -18,7 +19,6 @@ import type { Ticket } from '../store/ticket.ts';
 import { BacklogRoom } from './backlog-room.ts';
 import type { BulkScope } from './bulk.ts';
 import { cancel, type Edit, type EditScope } from './edits.ts';
-import { QuotaGuard } from './quota-guard.ts';
 import { ScheduleChange } from './schedules.ts';
 
 /** What an add has done, and which job its caller may wait for. */
@@ -31,7 +31,7 @@ export class JobProducer<T> {
   readonly #room: BacklogRoom;
   readonly #once: ExactlyOnce;
   readonly #commits: Commits;
-  readonly #quota: QuotaGuard;
+  readonly #quota: ProducerQuota;
   readonly #layouts = new WeakMap<Draft, Promise<JobLayout>>();
   /** An add assumes that its id is new. After one that was not, so many adds read theirs first. */
   #waryAdds = 0;
@@ -39,7 +39,7 @@ export class JobProducer<T> {
   constructor(store: JobStore<T>, maxBacklog: Backlog) {
     this.#store = store;
     this.#room = new BacklogRoom(store.client, store.path, maxBacklog);
-    this.#quota = new QuotaGuard(store);
+    this.#quota = new ProducerQuota(store);
     this.#once = new ExactlyOnce(store.client, store.path, store.report);
     this.#commits = new Commits(store.client, (ops) => this.#once.transaction(ops), {
       mend: (refusal) => this.#quota.makeRoom(refusal, this.#commits.time),

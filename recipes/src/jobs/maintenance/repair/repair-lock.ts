@@ -6,8 +6,8 @@
  */
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, counterAfter, type TransactionOutcome, tryTransaction } from 'zookeeper-client-ts/internal';
+import { SHED } from '../../quota/room.ts';
 import { type JobLayout, writeOp } from '../../store/layout.ts';
-import { SHED } from '../../store/room.ts';
 
 export class RepairLock {
   readonly #client: CuratorFramework;

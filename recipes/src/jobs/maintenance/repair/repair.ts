@@ -3,26 +3,26 @@
  * worker has made room under a quota. The first workers look when they join, and each when it has a reason. The first one also looks
  * at intervals, unless the queue is quiet.
  */
+
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { BY_RECIPE, onAbort, type RefusedTransaction, tryTransaction } from 'zookeeper-client-ts/internal';
+import { BY_RECIPE, onAbort, tryTransaction } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../../../ownership/delete-now-or-later.ts';
 import { Reader } from '../../../requests/reader.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
-import { pauseWhileOpen } from '../../../waiting/pause.ts';
 import { AGAIN, type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
-import { CHANGES_MAX, Commits } from '../../store/commits.ts';
+import { RepairQuota, type RepairQuotaScope } from '../../quota/repair-quota.ts';
+import { Commits } from '../../store/commits.ts';
 import type { JobStore } from '../../store/job-store.ts';
 import type { JobLayout } from '../../store/layout.ts';
-import { SHUT_MS } from '../../store/room.ts';
 import { takeCensus } from './census.ts';
 import { takeInventory } from './inventory.ts';
 import { Mending } from './mending.ts';
 import { RepairLock } from './repair-lock.ts';
 
-export interface RepairScope {
+export interface RepairScope extends RepairQuotaScope {
   /** Bound to the worker's session, so that a repair ends with its lock. */
   readonly client: CuratorFramework;
-  readonly store: Pick<JobStore<unknown>, 'find' | 'room' | 'lacksRoom'>;
+  readonly store: Pick<JobStore<unknown>, 'find'>;
   readonly layout: JobLayout;
   readonly roster: { readonly rank: number; readonly workers: readonly string[] };
   readonly signal: AbortSignal;
@@ -33,8 +33,6 @@ const INTERVAL_MS = 15_000;
 const LOOKING_JOINERS = 3;
 const SECOND_LOOK_MS = 500;
 const INTERVAL_MS_MAX = 3_600_000;
-/** A transaction can exceed a quota by its own size, and the workers must make that room again. */
-const CHANGES_AT_A_QUOTA = 8;
 
 export class Repair {
   readonly #scope: RepairScope;
@@ -109,9 +107,10 @@ export class Repair {
     if (layout === undefined || finding === undefined) return Number.POSITIVE_INFINITY;
     // The last repair could not mend this, and its pause is not over.
     if (finding === before && !wasDue) return Number.POSITIVE_INFINITY;
-    if (finding !== before || !(await this.#acquireLock(layout))) return SECOND_LOOK_MS;
+    const quota = new RepairQuota(this.#scope, layout);
+    if (finding !== before || !(await this.#acquireLock(layout, quota))) return SECOND_LOOK_MS;
     try {
-      const hasMended = await this.#mend(layout, finding);
+      const hasMended = await this.#mend(layout, quota, finding);
       this.#misses = hasMended ? 0 : this.#misses + 1;
       return Math.min(SECOND_LOOK_MS * 4 ** this.#misses, INTERVAL_MS_MAX);
     } finally {
@@ -119,8 +118,8 @@ export class Repair {
     }
   }
 
-  async #acquireLock(layout: JobLayout): Promise<boolean> {
-    const { client, store } = this.#scope;
+  async #acquireLock(layout: JobLayout, quota: RepairQuota): Promise<boolean> {
+    const { client } = this.#scope;
     const lock = {
       kind: 'create',
       path: layout.repair,
@@ -131,9 +130,9 @@ export class Repair {
     } as const;
     const outcome = await tryTransaction(client, [lock]);
     if (outcome.kind === 'applied') return true;
-    if (store.lacksRoom(outcome)) await this.#findRoom(layout);
-    else if (outcome.code === 'NODE_EXISTS' && outcome.wasResent) return this.#isOurs(layout);
-    else if (outcome.code !== 'NODE_EXISTS' && outcome.code !== 'NO_NODE') throw outcome.error;
+    if (await quota.onLockRefused(outcome)) return false;
+    if (outcome.code === 'NODE_EXISTS' && outcome.wasResent) return this.#isOurs(layout);
+    if (outcome.code !== 'NODE_EXISTS' && outcome.code !== 'NO_NODE') throw outcome.error;
     return false;
   }
 
@@ -142,14 +141,13 @@ export class Repair {
     return (await client.checkExists(repair))?.ephemeralOwner === client.sessionId;
   }
 
-  async #mend(layout: JobLayout, finding: string): Promise<boolean> {
+  async #mend(layout: JobLayout, quota: RepairQuota, finding: string): Promise<boolean> {
     const { client, signal } = this.#scope;
-    const wasShort = layout.intake?.shutAt !== undefined || layout.shedMark?.isSet;
     const lock = new RepairLock(client, layout);
     const stopListening = onAbort(signal, () => lock.end(signal.reason));
     const commits = new Commits(client, lock.send, {
-      mend: (refusal) => this.#waitForRoom(layout, refusal),
-      changesMax: () => (wasShort ? CHANGES_AT_A_QUOTA : CHANGES_MAX),
+      mend: (refusal) => quota.waitForRoom(refusal),
+      changesMax: () => quota.changesMax,
     });
     const mending = new Mending({ client, layout, commits, signal: lock.signal });
     try {
@@ -170,20 +168,7 @@ export class Repair {
     if (mending.count === 0) return false;
     const { path } = layout;
     const line = `the job queue ${path} had lost znodes (${finding}), and was repaired: to drop a queue, call destroy()`;
-    if (!wasShort) client.log('alert', () => ({ line, recipe: 'JobQueue', path }));
+    if (!quota.wasFull) client.log('alert', () => ({ line, recipe: 'JobQueue', path }));
     return true;
-  }
-
-  async #waitForRoom(layout: JobLayout, refusal: RefusedTransaction): Promise<boolean> {
-    const { client, store, signal } = this.#scope;
-    if (!store.lacksRoom(refusal)) return false;
-    if (!(await this.#findRoom(layout))) await pauseWhileOpen(client, SHUT_MS / 2, signal);
-    return true;
-  }
-
-  async #findRoom(layout: JobLayout): Promise<boolean> {
-    const { room } = this.#scope.store;
-    await room.shut(layout);
-    return (await room.dropDone(layout)) || (await room.shedIdleLine(layout));
   }
 }

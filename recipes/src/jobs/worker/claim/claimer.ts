@@ -6,18 +6,19 @@
  * - A job's trouble stays with that job: it fails, or is set aside. The other jobs go on.
  */
 
-import { type CuratorFramework, hasCode, type SessionId, type Zxid } from 'zookeeper-client-ts';
+import type { CuratorFramework, SessionId, Zxid } from 'zookeeper-client-ts';
 import { ChurnMap, isOutage, isSessionOver } from 'zookeeper-client-ts/internal';
 import type { Ownership } from '../../../ownership/ownership.ts';
 import { Reader } from '../../../requests/reader.ts';
 import { DeserializationError, deserialize } from '../../../serializer/serializer.ts';
 import { GrowingPause } from '../../../waiting/growing-pause.ts';
 import { pauseWhileOpen } from '../../../waiting/pause.ts';
-import { type Next, PAUSE, SLEEP } from '../../../waiting/recipe-loop.ts';
+import { type Next, SLEEP } from '../../../waiting/recipe-loop.ts';
 import { TooManyCrashesError } from '../../../work/failure-policy.ts';
 import { type JobPolicy, policyOf } from '../../../work/job-policy.ts';
 import { toFailure } from '../../../work/stored-failure.ts';
 import type { NotTaken, Place, Take } from '../../../work/supply.ts';
+import type { WorkerQuota } from '../../quota/worker-quota.ts';
 import type { JobStore } from '../../store/job-store.ts';
 import type { JobLayout } from '../../store/layout.ts';
 import type { Claim } from '../../store/locate.ts';
@@ -27,7 +28,6 @@ import { readTicket, type Ticket } from '../../store/ticket.ts';
 import type { Roster } from '../assignment/roster.ts';
 import { ClaimWriter } from '../claim-writer.ts';
 import { toDeadLetter } from '../dead-letters.ts';
-import { Endings } from '../endings.ts';
 import { type Admission, WorkerIsolation } from '../isolation/worker-isolation.ts';
 import type { Lanes } from '../lanes.ts';
 import type { Demand, Rate } from '../limits/rate.ts';
@@ -55,6 +55,7 @@ export interface ClaimerScope<T> {
   readonly aside: SetAside;
   readonly rate: Rate;
   readonly slots: Slots;
+  readonly quota: WorkerQuota;
   /** Fires when the worker ends. */
   readonly signal: AbortSignal;
   /** {@link Claimer.next} may have a job. */
@@ -66,8 +67,6 @@ export interface ClaimerScope<T> {
 }
 
 const NOT_TAKEN: NotTaken = { kind: 'deleted' };
-/** While so many outcomes wait for room, taking more jobs will hardly make any. */
-const WAITING_ENDINGS_MAX = 256;
 const MISSED_MAX = 256;
 /** Two misses of one job within this time are no chance. */
 const MISSED_MS = 1_000;
@@ -82,13 +81,10 @@ export class Claimer<T, Result> implements AttemptScope<T> {
   readonly #reader: Reader;
   readonly #label: string;
   readonly #isolation: WorkerIsolation;
-  readonly #outcomes: Endings;
   /** The attempts that have not ended. */
   readonly #running = new ChurnMap<RunningJob<T, Result>, Ownership>();
   /** By the job's id: the last ticket that was gone when we came for it. */
   readonly #missed = new Map<string, { readonly serial: string; readonly at: number }>();
-  /** When a quota last left no room for a take, by the monotonic clock. Undefined after a take. */
-  #refusedAt: number | undefined;
   #isLost = false;
 
   constructor(scope: ClaimerScope<T>) {
@@ -101,16 +97,14 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     this.#reader = new Reader(client);
     this.#label = Buffer.from(client.lockData).toString().slice(0, 200);
     this.#isolation = new WorkerIsolation(client.clock, scope.policy.maxCrashes, scope.wake);
-    this.#outcomes = new Endings(client, scope.wake);
   }
 
   next(place: Place): Promise<Take<RunningJob<T, Result>>> | Next<never> {
-    const { roster, tickets, rate, slots } = this.#scope;
+    const { roster, tickets, rate, slots, quota } = this.#scope;
     const isolation = this.#isolation;
     if (roster.isPaused || isolation.suspect?.isGone) isolation.withdraw();
-    if (roster.isPaused || this.#outcomes.waiting >= WAITING_ENDINGS_MAX) return SLEEP;
-    if (this.#refusedAt !== undefined && this.client.clock.now() < this.#refusedAt + 1_000) return PAUSE;
-    const picked = isolation.suspect ?? this.#pick();
+    if (roster.isPaused) return SLEEP;
+    const picked = quota.wait() ?? isolation.suspect ?? this.#pick();
     if ('kind' in picked) return picked;
     const held = slots.wait() ?? rate.wait(this.#demand);
     if (held !== undefined) {
@@ -166,9 +160,9 @@ export class Claimer<T, Result> implements AttemptScope<T> {
 
   /** A dead letter that can't be added must not make its job run again. */
   #store(run: Run, outcome: Outcome, mayWait: () => boolean): Promise<JobRecord | undefined> {
-    const { deadLetters } = this.#scope;
+    const { deadLetters, quota } = this.#scope;
     const { record } = run;
-    const store = (stored: Outcome) => this.#outcomes.store(run, stored, mayWait);
+    const store = (stored: Outcome) => quota.storeOutcome(run, stored, mayWait);
     if (outcome.kind !== 'failed' || deadLetters === undefined || record === undefined) return store(outcome);
     const withLetter = async () =>
       await store({ ...outcome, followUps: [toDeadLetter(this.store, deadLetters, record, outcome.error)] });
@@ -188,7 +182,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
   }
 
   async #claim(picked: Picked, ticket: Ticket, place: Place): Promise<Take<RunningJob<T, Result>>> {
-    const { layout, membership, lanes, roster, rate, slots } = this.#scope;
+    const { layout, membership, lanes, roster, rate, slots, quota } = this.#scope;
     // A claim must share the transaction of the outcome whose slot it gets.
     const lane = roster.limits.concurrency === undefined ? lanes.choose() : lanes.first;
     const { commits } = lane;
@@ -196,7 +190,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     const admission = this.#isolation.admit(ticket, () => writer.share());
     const change = new ClaimChange(layout, roster, picked, planned, slots.begin());
     change.isShared = admission.isShared;
-    change.hasRoom = this.#refusedAt === undefined;
+    change.hasRoom = quota.hasRoom;
     const writer: ClaimWriter = new ClaimWriter(this.client.clock, commits, change, change.isShared);
     const start = rate.use();
     let isClaimed = false;
@@ -215,7 +209,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     }
     if (!isClaimed) return picked.isGone ? await this.#onMissed(ticket) : NOT_TAKEN;
     this.#missed.delete(ticket.id);
-    this.#refusedAt = undefined;
+    quota.onClaimed();
     const token = lane.sender.zxid;
     const unread = {
       layout,
@@ -258,10 +252,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     if (change.isStuck(error)) {
       this.store.report(error, ticket.id);
       this.#scope.aside.add(ticket);
-    } else if (hasCode(error, 'QUOTA_EXCEEDED')) {
-      if (this.#refusedAt === undefined) this.store.report(error);
-      this.#refusedAt = this.client.clock.now();
-    } else if (!this.#isLost) throw error;
+    } else if (!this.#scope.quota.onClaimRefused(error) && !this.#isLost) throw error;
   }
 
   #begin(run: Run, read: ReadJob, token: Zxid, admission: Admission, place: Place): Take<RunningJob<T, Result>> {

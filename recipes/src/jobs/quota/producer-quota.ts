@@ -1,16 +1,16 @@
-/** What a producer does about a hard quota, whose size it does not know. `store/room.ts` has the workers' side. */
+/** What a producer does about a hard quota, whose size it does not know. `worker-quota.ts` has the workers' side. */
 import { QuotaExceededError } from 'zookeeper-client-ts';
 import type { RefusedTransaction } from 'zookeeper-client-ts/internal';
 import type { ServerTime } from '../../work/server-time.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout } from '../store/layout.ts';
-import { SHUT_MS } from '../store/room.ts';
+import { lacksRoom, Room, SHUT_MS } from './room.ts';
 
-type Store = Pick<JobStore<unknown>, 'path' | 'layout' | 'find' | 'room' | 'lacksRoom'>;
+type Store = Pick<JobStore<unknown>, 'path' | 'layout' | 'find' | 'client'>;
 
 const FIRST_CHANGES_MAX = 16;
 
-export class QuotaGuard {
+export class ProducerQuota {
   readonly #store: Store;
   /** The jobs that were admitted since the last refusal. */
   #added = 0;
@@ -51,11 +51,11 @@ export class QuotaGuard {
 
   /** Done jobs must not keep new ones out. */
   async makeRoom(refusal: RefusedTransaction, time: ServerTime): Promise<boolean> {
-    const { layout, room } = this.#store;
-    if (layout === undefined || !this.#store.lacksRoom(refusal)) return false;
+    const { layout } = this.#store;
+    if (layout === undefined || !lacksRoom(layout, refusal)) return false;
     this.#added = 0;
     if (layout.intake === undefined) await this.#store.find();
-    return await room.dropDone(layout, time);
+    return await Room.of(this.#store).dropDone(layout, time);
   }
 }
 

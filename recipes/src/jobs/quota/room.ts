@@ -2,20 +2,26 @@
  * Makes room in a queue that has filled a hard quota. The servers then refuse every create, even beside a delete in the
  * same transaction, so no worker could join or take a job. Deletes are always allowed.
  *
- * Done jobs go first. Then tickets go, which loses nothing: a record holds its ticket, and `maintenance/repair/repair.ts` restores
+ * Done jobs go first. Then tickets go, which loses nothing: a record holds its ticket, and a repair restores
  * it when there is room again. Meanwhile the intake is shut, so that producers don't take that room.
  *
  * What must always hold: a mark is set before tickets go, and only a repair clears it. Until then producers add nothing.
  * A new job would pass the missing ones of its key, and its record would take the room of their tickets for good.
  */
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
-import { atExactVersion, compareCounters, tryTransaction } from 'zookeeper-client-ts/internal';
+import {
+  atExactVersion,
+  compareCounters,
+  getOrCreate,
+  type RefusedTransaction,
+  tryTransaction,
+} from 'zookeeper-client-ts/internal';
 import { firstBatch, toGroups } from '../../requests/batches.ts';
 import { Reader } from '../../requests/reader.ts';
 import type { ServerTime } from '../../work/server-time.ts';
-import { createOp, deleteOp, type JobLayout, writeOp } from './layout.ts';
-import { filledFolders, NAME_BYTES, sum } from './listing.ts';
-import { readPrefixed, readTicket, timeOf } from './ticket.ts';
+import { createOp, deleteOp, type JobLayout, writeOp } from '../store/layout.ts';
+import { filledFolders, NAME_BYTES, sum } from '../store/listing.ts';
+import { readPrefixed, readTicket, timeOf } from '../store/ticket.ts';
 
 /** Producers add nothing for so long after the intake was shut. */
 export const SHUT_MS = 1_000;
@@ -28,6 +34,12 @@ const SHED_MAX = 32;
 const KEYS_TRIED = 256;
 const WARNING_INTERVAL_MS = 600_000;
 
+const byStore = new WeakMap<object, Room>();
+
+/** Whether the refusal is about a quota that this queue has filled. */
+export const lacksRoom = (layout: JobLayout, { op, code }: RefusedTransaction): boolean =>
+  code === 'QUOTA_EXCEEDED' && layout.nameOf(op.path) !== undefined;
+
 export class Room {
   readonly #client: CuratorFramework;
   readonly #reader: Reader;
@@ -36,6 +48,11 @@ export class Room {
   constructor(client: CuratorFramework) {
     this.#client = client;
     this.#reader = new Reader(client);
+  }
+
+  /** The producer and the workers of one `JobQueue` share it, so that they warn only once. */
+  static of(store: { readonly client: CuratorFramework }): Room {
+    return getOrCreate(byStore, store, () => new Room(store.client));
   }
 
   /**
@@ -118,7 +135,7 @@ export class Room {
         const blocked = ticket && layout.ticketOf('blocked', ticket);
         return blocked !== undefined && (await reader.has(blocked)) ? [link, blocked] : [link];
       });
-      // A repair writes the mark too. So it has added no link behind these, and it loses its lock: see `maintenance/repair/repair-lock.ts`.
+      // A repair writes the mark too. So it has added no link behind these, and it loses its lock: see `RepairLock`.
       const stamp = version === undefined ? [] : [atExactVersion(writeOp(layout.parentOf('blocked'), SHED, version))];
       const lastFirst = (await Promise.all(reading)).reverse().map((paths) => paths.map(deleteOp));
       return await this.#delete(this.#fitting(lastFirst, stamp), layout);
