@@ -144,11 +144,11 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
   async #findQueue(): Promise<JobLayout | undefined> {
     const store = this.#store;
     const { path } = store;
-    const layout = await (store.layout === undefined ? store.open() : store.find());
+    const layout = await (store.layout === undefined ? store.open() : store.readAndRestore());
     if (layout !== undefined) return layout;
     await this.#absence.read(path, (watcher) => this.#client.checkExists(path, { watcher }));
     // A read that another caller has begun may be older than the watch.
-    const since = (await store.find()) ?? (await store.find());
+    const since = (await store.readAndRestore()) ?? (await store.readAndRestore());
     if (since !== undefined) this.#absence.removeAll();
     return since;
   }
@@ -248,15 +248,10 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     return SLEEP;
   }
 
-  readonly #mend = async (refusal: RefusedTransaction): Promise<boolean> => {
-    const { op, code } = refusal;
+  /** Resolves to whether the transaction may be sent again at once. */
+  readonly #mend = (refusal: RefusedTransaction): Promise<boolean> => {
     const { layout, quota } = this.#parts as Parts<T, Result>;
-    if (code !== 'NO_NODE') return await quota.makeRoom(refusal);
-    const { extension, extras } = layout;
-    const isExtra = op.path === extension || extras.includes(op.path);
-    // Only a link, which is sequential, has a parent that comes and goes.
-    const hasNoFolder = op.kind === 'create' && op.mode === undefined;
-    return (isExtra || hasNoFolder) && (await this.#store.find())?.version === 2 && isExtra;
+    return refusal.code === 'NO_NODE' ? this.#store.restoreFolderOf(refusal.op, layout) : quota.makeRoom(refusal);
   };
 
   #hurryRepair(evidence?: string): void {

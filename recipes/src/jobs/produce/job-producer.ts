@@ -120,7 +120,7 @@ export class JobProducer<T> {
     // This also waits for the calls that were made before.
     const now = await this.#commits.commit({ needsTime: true, signal, apply: ({ time }) => time.latest });
     await store.client.sync(store.path, { signal });
-    const layout = await store.find();
+    const layout = await store.readAndRestore();
     if (layout === undefined) return 0;
     return await editAll({
       store,

@@ -6,7 +6,7 @@ import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout } from '../store/layout.ts';
 import { lacksRoom, Room, SHUT_MS } from './room.ts';
 
-type Store = Pick<JobStore<unknown>, 'path' | 'layout' | 'find' | 'client'>;
+type Store = Pick<JobStore<unknown>, 'path' | 'layout' | 'readAndRestore' | 'client'>;
 
 const FIRST_CHANGES_MAX = 16;
 
@@ -54,7 +54,7 @@ export class ProducerQuota {
     const { layout } = this.#store;
     if (layout === undefined || !lacksRoom(layout, refusal)) return false;
     this.#added = 0;
-    if (layout.intake === undefined) await this.#store.find();
+    if (layout.intake === undefined) await this.#store.readAndRestore();
     return await Room.of(this.#store).dropDone(layout, time);
   }
 }

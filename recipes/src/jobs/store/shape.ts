@@ -24,6 +24,15 @@ interface Look {
 
 type Seen = ZnodeData | 'hidden' | undefined;
 
+/** What {@link Shape.restore} can mend. */
+export type Defect =
+  | { readonly kind: 'halfDestroyed' }
+  | { readonly kind: 'lacksFolders' }
+  /** Earlier versions make no intake. The queue works without one. */
+  | { readonly kind: 'lacksIntake'; readonly layout: JobLayout };
+
+export type Reading = { readonly kind: 'absent' } | { readonly kind: 'whole'; readonly layout: JobLayout } | Defect;
+
 export class Shape {
   readonly #client: CuratorFramework;
   readonly #reader: Reader;
@@ -41,28 +50,32 @@ export class Shape {
     this.#guess = this.#fresh;
   }
 
-  /** The layout of a queue that has all its folders. Undefined if there is no queue. */
-  async find(): Promise<JobLayout | undefined> {
-    for (let madeIntake = false; ; ) {
-      const look = await this.#look();
-      const { root, intake } = look;
-      const layout = JobLayout.of(this.#path, root);
-      if (root !== undefined && isDestroyed(root)) {
-        await this.#whileShrinking();
-        await finishDestroying(this.#client, this.#guess);
-      } else if (layout === undefined) return undefined;
-      else if (!isSame(layout, this.#guess)) this.#guess = layout;
-      else if (!isWhole(layout, look)) await this.#mend();
-      else if (intake === undefined && !madeIntake) {
-        // Earlier versions make none. A client that may not make it goes without.
-        await tryTransaction(this.#client, [createOp(layout.intakePath)]);
-        madeIntake = true;
-      } else {
-        const blocked = statOf(look.shelves[SHELVES.indexOf('blocked')]);
-        const seen = { head: root?.stat, intake: statOf(intake), blocked };
-        return new JobLayout(this.#path, layout.partitions, layout.version, seen);
-      }
+  /** Reads the layout, and writes nothing. */
+  async read(): Promise<Reading> {
+    const look = await this.#look();
+    const { root, intake } = look;
+    const found = JobLayout.of(this.#path, root);
+    if (root !== undefined && isDestroyed(root)) return { kind: 'halfDestroyed' };
+    if (found === undefined) return { kind: 'absent' };
+    if (!isSame(found, this.#guess)) {
+      this.#guess = found;
+      return await this.read();
     }
+    if (!isWhole(found, look)) return { kind: 'lacksFolders' };
+    const blocked = statOf(look.shelves[SHELVES.indexOf('blocked')]);
+    const seen = { head: root?.stat, intake: statOf(intake), blocked };
+    const layout = new JobLayout(this.#path, found.partitions, found.version, seen);
+    return { kind: intake === undefined ? 'lacksIntake' : 'whole', layout };
+  }
+
+  /** Makes what is missing, or finishes a `destroy`. Only another {@link read} tells whether that has worked. */
+  async restore(defect: Defect): Promise<void> {
+    if (defect.kind === 'lacksIntake') {
+      await tryTransaction(this.#client, [createOp(defect.layout.intakePath)]);
+      return;
+    }
+    await this.#whileShrinking();
+    await (defect.kind === 'lacksFolders' ? this.#createMissing() : finishDestroying(this.#client, this.#guess));
   }
 
   /** Creates all folders, unless another client has done so. */
@@ -117,8 +130,7 @@ export class Shape {
     return { root, children, intake, extension, shelves };
   }
 
-  async #mend(): Promise<void> {
-    await this.#whileShrinking();
+  async #createMissing(): Promise<void> {
     const reader = this.#reader;
     const layout = this.#guess;
     const { path } = layout;

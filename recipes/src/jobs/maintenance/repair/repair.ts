@@ -22,7 +22,7 @@ import { RepairLock } from './repair-lock.ts';
 export interface RepairScope extends RepairQuotaScope {
   /** Bound to the worker's session, so that a repair ends with its lock. */
   readonly client: CuratorFramework;
-  readonly store: Pick<JobStore<unknown>, 'find'>;
+  readonly store: Pick<JobStore<unknown>, 'readAndRestore'>;
   readonly layout: JobLayout;
   readonly roster: { readonly rank: number; readonly workers: readonly string[] };
   readonly signal: AbortSignal;
@@ -92,7 +92,7 @@ export class Repair {
 
   /** Resolves to the time until it must look again. */
   async #look(isFirst: boolean, wasDue: boolean): Promise<number> {
-    const layout = await this.#scope.store.find();
+    const layout = await this.#scope.store.readAndRestore();
     const { running } = this.#scope.layout;
     if (isFirst && layout !== undefined && !this.#watches.has(running)) await this.#watches.children(running);
     const before = this.#finding;
