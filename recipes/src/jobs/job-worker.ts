@@ -7,20 +7,16 @@ import { type CuratorFramework, hasCode, type SessionId, type SessionScope } fro
 import { bookkeeping, type RefusedTransaction } from 'zookeeper-client-ts/internal';
 import { Reader } from '../requests/reader.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
-import { LONG_PAUSE, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
+import { type Next, SLEEP } from '../waiting/recipe-loop.ts';
 import type { JobPolicy } from '../work/job-policy.ts';
 import type { Place, Supply, Take } from '../work/supply.ts';
-import { Cancels } from './maintenance/cancels.ts';
-import { Delays } from './maintenance/delays.ts';
+import { Maintenance } from './maintenance/maintenance.ts';
 import { Outages } from './maintenance/outages.ts';
-import { Recovery } from './maintenance/recovery.ts';
-import { Repair } from './maintenance/repair/repair.ts';
-import { type Keep, Retention } from './maintenance/retention.ts';
-import { maintenanceCommits } from './maintenance/scope.ts';
-import { SeatsSweep } from './maintenance/seats-sweep.ts';
+import { TaskRunner } from './maintenance/task-runner.ts';
 import { Room } from './quota/room.ts';
 import { WorkerQuota } from './quota/worker-quota.ts';
 import type { JobStore } from './store/job-store.ts';
+import type { Keep } from './store/keep.ts';
 import { JobLayout } from './store/layout.ts';
 import { PartitionAssignment } from './worker/assignment/partition-assignment.ts';
 import { Roster } from './worker/assignment/roster.ts';
@@ -51,14 +47,8 @@ interface Parts<T, Result> {
   readonly rate: Rate;
   readonly slots: Slots;
   readonly quota: WorkerQuota;
-  readonly repair: Repair;
+  readonly maintenance: Maintenance;
   readonly claimer: Claimer<T, Result>;
-}
-
-/** Work that goes on in the background while the worker lives. */
-interface Duty {
-  step(): Promise<Next<never>>;
-  close?(): void;
 }
 
 export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
@@ -72,10 +62,8 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
   readonly #closing = new AbortController();
   /** Set on the queue's path while there is no queue. */
   readonly #absence: OneShotWatches;
-  readonly #loops: Readonly<Record<'assignment' | 'aside' | 'repair' | 'rate' | 'slots', RecipeLoop>>;
-  readonly #keeperLoops: RecipeLoop[] = [];
-  /** These promises never reject. */
-  readonly #duties: Promise<unknown>[] = [];
+  /** What claiming needs done in the background. */
+  readonly #tasks: TaskRunner<'assignment' | 'aside' | 'rate' | 'slots'>;
   #parts: Parts<T, Result> | undefined;
   #hasJoined = false;
   /** The server has refused what every claim needs. */
@@ -90,8 +78,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     this.#wakeConsumer = wake;
     this.#outages = Outages.of(store.client);
     this.#absence = new OneShotWatches(this.#client, wake);
-    const newLoop = () => new RecipeLoop(client, store.path);
-    this.#loops = { assignment: newLoop(), aside: newLoop(), repair: newLoop(), rate: newLoop(), slots: newLoop() };
+    this.#tasks = new TaskRunner(client, store.path, this.#closing.signal);
   }
 
   prepare(): Promise<void> | undefined {
@@ -107,7 +94,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     this.#closing.abort();
     this.#absence.removeAll();
     this.#parts?.claimer.close();
-    await Promise.all(this.#duties);
+    await Promise.all([this.#tasks.whenClosed(), this.#parts?.maintenance.whenClosed()]);
     await this.#parts?.lanes.drained();
     await this.#parts?.membership.leave().catch(this.#store.report);
   }
@@ -137,7 +124,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     ]);
     if (now?.partitions !== found.partitions) return this.#break();
     this.#hasJoined = true;
-    this.#startDuties(this.#parts);
+    this.#startTasks(this.#parts);
   }
 
   /** Workers don't bring a queue back that somebody has dropped. They wait for its next job. */
@@ -154,94 +141,54 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
   }
 
   #assemble(layout: JobLayout): Parts<T, Result> {
-    const [client, sessionId, store, wake] = [this.#client, this.#sessionId, this.#store, this.#wakeConsumer];
-    const { concurrency, policy, deadLetters } = this.#options;
-    const { signal } = this.#closing;
+    const [client, sessionId, wake, mend] = [this.#client, this.#sessionId, this.#wakeConsumer, this.#mend];
+    const { store } = this.#options;
     const membership = new Membership(client, sessionId, layout, this.#break);
-    const lanes = new Lanes(client, membership, concurrency, { mend: this.#mend });
+    const lanes = new Lanes(client, membership, this.#options.concurrency, { mend });
     const { time } = lanes.first.commits;
-    const onStepDue = this.#loops.assignment.wake;
+    const onStepDue = this.#tasks.wakerOf('assignment');
     const roster = new Roster(client, layout, membership.name, onStepDue);
-    const assignment = new PartitionAssignment({
-      client,
-      layout,
-      roster,
-      time,
-      concurrency,
-      onTicket: wake,
-      onStepDue,
-    });
-    // The step lists what is outdated, and then offers the tickets.
-    const aside = new SetAside(client, layout, this.#loops.aside.wake, onStepDue);
-    const limits = { client, layout, roster, time, mend: this.#mend, wake };
-    const [rate, slots] = [new Rate(limits, this.#loops.rate.wake), new Slots(limits, this.#loops.slots.wake)];
-    const room = Room.of(store);
-    const onShed = () => this.#hurryRepair();
-    const quota = new WorkerQuota({ client, layout, room, time, report: store.report, wake, onShed });
-    const shared = { layout, membership, lanes, roster, assignment, aside, rate, slots, quota };
-    const claimer = new Claimer<T, Result>({
-      ...shared,
-      tickets: assignment,
-      client,
-      sessionId,
-      store,
-      policy,
-      concurrency,
-      deadLetters,
-      signal,
-      wake,
-      onStepDue,
-      onDamage: () => this.#hurryRepair('a ticket had no job'),
-    });
-    return {
-      ...shared,
-      claimer,
-      repair: new Repair({ client, store, room, layout, roster, signal }, this.#loops.repair.wake),
+    const { signal } = this.#closing;
+    const scope = { ...this.#options, client, layout, roster, time, room: Room.of(store), signal, mend, wake };
+    const assignment = new PartitionAssignment({ ...scope, onTicket: wake, onStepDue });
+    const parts = {
+      membership,
+      lanes,
+      // The step lists what is outdated, and then offers the tickets.
+      aside: new SetAside(client, layout, this.#tasks.wakerOf('aside'), onStepDue),
+      rate: new Rate(scope, this.#tasks.wakerOf('rate')),
+      slots: new Slots(scope, this.#tasks.wakerOf('slots')),
+      quota: new WorkerQuota({ ...scope, report: store.report, onShed: (): void => maintenance.hurryRepair() }),
     };
+    const onDamage = (): void => maintenance.hurryRepair('a ticket had no job');
+    const claimer = new Claimer<T, Result>({ ...scope, ...parts, sessionId, tickets: assignment, onStepDue, onDamage });
+    const cancel = (claimPath: string) => claimer.cancel(claimPath);
+    const maintenance = new Maintenance({ ...scope, outages: this.#outages, standby: assignment, cancel });
+    return { ...parts, layout, roster, assignment, claimer, maintenance };
   }
 
-  #startDuties({ layout, roster, assignment, aside, repair, rate, slots, claimer }: Parts<T, Result>): void {
-    const client = this.#client;
-    // A folder is gone because the queue is being destroyed, or else a repair makes it again and says so.
-    const report = (error: unknown) => (hasCode(error, 'NO_NODE') ? undefined : this.#store.report(error));
+  #startTasks(parts: Parts<T, Result>): void {
+    const { roster, assignment, aside, rate, slots, maintenance } = parts;
     const close = () => {
       roster.close();
       assignment.close();
     };
-    this.#start(this.#loops.assignment, { step: () => this.#followQueue(roster, assignment), close }, (error) => {
+    this.#tasks.start({ assignment: { step: () => this.#followQueue(parts), close } }, (error) => {
       // Somebody has deleted the folder of workers, or the settings.
       if (hasCode(error, 'NO_NODE')) return this.#break();
       this.#failure = { error };
       this.#wakeConsumer();
     });
-    this.#start(this.#loops.aside, aside, report);
-    this.#start(this.#loops.repair, repair, report);
-    this.#start(this.#loops.rate, rate, report);
-    this.#start(this.#loops.slots, slots, report);
-    const commits = maintenanceCommits(client, layout, this.#mend);
-    const scope = { client, layout, roster, commits, signal: this.#closing.signal };
-    const keep = (toDuty: (wake: () => void) => Duty) => {
-      const loop = new RecipeLoop(client, layout.path);
-      this.#keeperLoops.push(loop);
-      this.#start(loop, toDuty(loop.wake), report);
-    };
-    keep((wake) => new Delays(scope, assignment, wake));
-    keep(() => new Recovery(scope, this.#outages, (record) => this.#store.onOutcome(record, undefined)));
-    keep((wake) => new Cancels(scope, (claim) => claimer.cancel(claim), wake));
-    keep((wake) => new SeatsSweep(scope, wake));
-    keep((wake) => new Retention(scope, this.#options.keep, wake));
+    // A folder is gone because the queue is being destroyed, or else a repair makes it again and says so.
+    const report = (error: unknown) => (hasCode(error, 'NO_NODE') ? undefined : this.#store.report(error));
+    this.#tasks.start({ aside, rate, slots }, report);
+    maintenance.start(report);
   }
 
-  #start(loop: RecipeLoop, duty: Duty, onRefusal: (error: unknown) => void): void {
-    const running = loop.run(() => duty.step(), { signal: this.#closing.signal, onRefusal, afterRefusal: LONG_PAUSE });
-    // It ends only with the worker or its session.
-    this.#duties.push(running.catch(() => duty.close?.()));
-  }
-
-  async #followQueue(roster: Roster, assignment: PartitionAssignment): Promise<Next<never>> {
+  async #followQueue({ roster, assignment, maintenance }: Parts<T, Result>): Promise<Next<never>> {
     if (roster.isOutdated) {
       await roster.refresh(this.#store.report);
-      for (const loop of [...this.#keeperLoops, this.#loops.repair]) loop.wake();
+      maintenance.onRosterChange();
     }
     if (roster.rank >= 0) return await assignment.step();
     this.#break();
@@ -253,9 +200,4 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     const { layout, quota } = this.#parts as Parts<T, Result>;
     return refusal.code === 'NO_NODE' ? this.#store.restoreFolderOf(refusal.op, layout) : quota.makeRoom(refusal);
   };
-
-  #hurryRepair(evidence?: string): void {
-    this.#parts?.repair.hurry(evidence);
-    this.#loops.repair.wake();
-  }
 }

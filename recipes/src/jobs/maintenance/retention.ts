@@ -15,8 +15,6 @@ import { readPrefixed, timeOf } from '../store/ticket.ts';
 import { KeptBytes } from './kept-bytes.ts';
 import type { MaintenanceScope } from './scope.ts';
 
-export type { Keep };
-
 /** What is known of the done or the failed jobs. */
 interface Kept {
   readonly state: Ended;
