@@ -1,8 +1,9 @@
 /**
- * A worker's transactions. One lane is enough, until many takes wait at once. With a second lane, the process runs the jobs
- * of one transaction while the servers work on the other.
+ * A worker's transactions. One lane is enough, until many claims wait at once. With a second lane, the process runs the jobs
+ * of one transaction while the servers work on the other. That pays only for a backlog of jobs that last a few
+ * milliseconds at most.
  *
- * What must always hold: a run stays in the lane of its take, so its changes keep their order.
+ * What must always hold: a run stays in the lane of its claim, so its changes keep their order.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { Commits, type CommitsOptions } from '../store/commits.ts';
@@ -11,12 +12,12 @@ import type { Membership, Sender } from './membership.ts';
 export interface Lane {
   readonly commits: Commits;
   readonly sender: Readonly<Omit<Sender, 'send'>>;
-  /** The takes that it has not finished. */
-  takes: number;
+  /** The claims that it has not finished. */
+  claims: number;
 }
 
-/** Fewer takes are not worth a transaction of their own. */
-const TAKES_MIN = 8;
+/** Fewer claims are not worth a transaction of their own. */
+const CLAIMS_MIN = 8;
 /** One turn collects the changes, the next writes them to the socket, and the third follows it. */
 const TURNS_TO_SEND = 3;
 
@@ -25,7 +26,7 @@ export class Lanes {
   readonly #client: CuratorFramework;
   readonly #membership: Membership;
   readonly #options: CommitsOptions;
-  readonly #takesMax: number;
+  readonly #claimsMax: number;
   #second: Lane | undefined;
   /** The lane whose jobs start in this turn of the event loop. */
   #starting: { readonly lane: Lane; readonly sent: Promise<void> } | undefined;
@@ -35,14 +36,14 @@ export class Lanes {
   constructor(client: CuratorFramework, membership: Membership, concurrency: number, options: CommitsOptions) {
     this.#client = client;
     this.#membership = membership;
-    this.#takesMax = Math.max(concurrency / 2, TAKES_MIN);
-    this.first = { commits: new Commits(client, membership.first.send, options), sender: membership.first, takes: 0 };
+    this.#claimsMax = Math.max(concurrency / 2, CLAIMS_MIN);
+    this.first = { commits: new Commits(client, membership.first.send, options), sender: membership.first, claims: 0 };
     this.#options = { ...options, time: this.first.commits.time };
   }
 
-  /** The lane for the next take. */
+  /** The lane for the next claim. */
   choose(): Lane {
-    if (this.first.takes < this.#takesMax) return this.first;
+    if (this.first.claims < this.#claimsMax) return this.first;
     this.#opening ??= this.#membership.openSecond().then((sender) => this.#open(sender));
     return this.#second ?? this.first;
   }
@@ -69,6 +70,6 @@ export class Lanes {
   }
 
   #open(sender: Sender | undefined): void {
-    this.#second = sender && { commits: new Commits(this.#client, sender.send, this.#options), sender, takes: 0 };
+    this.#second = sender && { commits: new Commits(this.#client, sender.send, this.#options), sender, claims: 0 };
   }
 }

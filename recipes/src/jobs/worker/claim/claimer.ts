@@ -155,7 +155,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
 
   readonly #demand = (): Demand => {
     const { tickets, concurrency, lanes } = this.#scope;
-    return { backlog: tickets.backlog, room: Math.max(concurrency - this.#running.size - lanes.first.takes, 1) };
+    return { backlog: tickets.backlog, room: Math.max(concurrency - this.#running.size - lanes.first.claims, 1) };
   };
 
   /** A dead letter that can't be added must not make its job run again. */
@@ -194,13 +194,13 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     const writer: ClaimWriter = new ClaimWriter(this.client.clock, commits, change, change.isShared);
     const start = rate.use();
     let isClaimed = false;
-    lane.takes++;
+    lane.claims++;
     try {
       isClaimed = await commits.commit(change);
     } catch (error) {
       this.#onClaimRefused(change, ticket, error);
     } finally {
-      lane.takes--;
+      lane.claims--;
       if (isClaimed) picked.folder.forget(picked);
       else picked.folder.putBack(picked);
       if (!isClaimed) admission.leave();
