@@ -1,5 +1,5 @@
 /**
- * The workers of a queue, and its settings. It says who should do what, and is only a hint for that: each take has the
+ * The workers of a queue, and its settings. It says who should do what, and is only a hint for that: each claim has the
  * server check the {@link Roster.gate}.
  */
 import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';

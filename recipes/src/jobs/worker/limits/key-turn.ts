@@ -1,5 +1,5 @@
 /**
- * What the limits for a key ask of a take. The take is the one place that obeys them, so they hold for retries, for
+ * What the limits for a key ask of a claim. The claim is the one place that obeys them, so they hold for retries, for
  * recovered jobs, and whoever has added the job. One that may not start yet is delayed instead, and no other worker meets it.
  */
 import type { Draft } from '../../store/draft.ts';
@@ -20,7 +20,7 @@ export class KeyTurn {
   readonly #layout: JobLayout;
   readonly #limits: KeyLimits;
   readonly #claim: Claim;
-  /** Undefined for a job without a key, and for one that the take will find damaged or gone. */
+  /** Undefined for a job without a key, and for one that the claim will find damaged or gone. */
   #found: { readonly job: FoundJob; readonly record: JobRecord; readonly key: string } | undefined;
 
   private constructor(layout: JobLayout, limits: KeyLimits, claim: Claim) {

@@ -4,7 +4,7 @@
  * A transaction that adds claims has counted the children of `running`, and writes to `slots` at the version that it has
  * read before. One that ends as many runs as it begins needs neither, so busy workers don't compete.
  *
- * What must always hold: after a take, there are no more claims than the limit. If a lower limit has found more, no job
+ * What must always hold: after a new claim, there are no more than the limit. If a lower limit has found more, no job
  * starts until enough have ended.
  */
 import type { TransactionOp } from 'zookeeper-client-ts';
@@ -21,7 +21,7 @@ interface Count {
   readonly version: number | undefined;
 }
 
-/** What a take does to get a slot. */
+/** What a claim does to get a slot. */
 export interface SlotTry {
   load(draft: Draft): Promise<unknown> | undefined;
   /** Whether the draft has a slot for one more claim. If so, it has added what that needs. */
@@ -39,7 +39,7 @@ export class Slots {
   readonly #watches: OneShotWatches;
   readonly #backoff: Backoff;
   readonly #counts = new WeakMap<Draft, Promise<Count>>();
-  /** The outcomes that are on their way, and that no take has joined. */
+  /** The outcomes that are on their way, and that no claim has joined. */
   readonly #outcomes = new Set<object>();
   /** The settings under which the claims were once within the limit, and so stay within it. */
   #within: object | undefined;
@@ -57,7 +57,7 @@ export class Slots {
     this.#backoff = new Backoff(scope.client, 4);
   }
 
-  /** How to wait for a slot, or undefined if a take is worth trying. */
+  /** How to wait for a slot, or undefined if a claim is worth trying. */
   wait(): Next<never> | undefined {
     const { client, roster } = this.#scope;
     if (roster.limits.concurrency === undefined || this.#canSwap) return undefined;
