@@ -3,6 +3,17 @@
 export { Asn1Value } from './asn1.ts';
 export { sequence } from './der.ts';
 export { HISTORY_LOST, LEASES_PATH } from './lease-promise.ts';
+export {
+  lastWishOf,
+  type Notice,
+  noticeRecord,
+  OFFERS_CODE,
+  OFFERS_MAX,
+  OFFERS_PATH,
+  refusalOf,
+  type Wish,
+  wishRecord,
+} from './offers.ts';
 export { wordsOfJvmFlags } from './properties/jvm-flags.ts';
 export { TEST_TIME, type TestTime, type TimedHandler, type TimedSession, testTimeOf } from './test-time.ts';
 export { OWN_VERSION } from './version.ts';

@@ -40,6 +40,8 @@ export const QuorumPacketType = {
   HANDOVER: 0x7468,
   /** Not in Apache ZooKeeper: the ensemble's id, and a digest of the data. Sent only to servers that know ids. */
   CHECK: 0x7463,
+  /** Not in Apache ZooKeeper: a client's wish for offers, or the answer. Sent only under a leader that has announced them. */
+  OFFERS: 0x746f,
 } as const;
 export type QuorumPacketType = (typeof QuorumPacketType)[keyof typeof QuorumPacketType];
 

@@ -10,6 +10,7 @@ const SHARES = {
   outboundBytesMax: [256, 1 / 8],
   watchBytesMax: [1024, 1 / 2],
   connectionWatchBytesMax: [384, 1 / 2],
+  offersBytesMax: [64, 1 / 16],
   /** Delivered transactions that a learner can get from memory. */
   recentBytesMax: [64, 1 / 32],
   /** What another server has not read yet. */

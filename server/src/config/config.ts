@@ -130,6 +130,11 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
    */
   readonly inboundBytesMax: number;
   /**
+   * Byte limit for what a leader keeps to offer each job to one worker. With 0, this server neither makes offers nor passes
+   * them on. Not a ZooKeeper setting. Default: 64 MiB.
+   */
+  readonly offersBytesMax?: number | undefined;
+  /**
    * Byte limit for the unread output of all connections. Above it, the server disconnects the slowest client. Not a
    * ZooKeeper setting. Default: 256 MiB.
    */
@@ -368,6 +373,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     memoryBytesMax,
     watchBytesMax: options.watchBytesMax ?? sizes.watchBytesMax,
     connectionWatchBytesMax: options.connectionWatchBytesMax ?? sizes.connectionWatchBytesMax,
+    offersBytesMax: options.offersBytesMax,
     inboundBytesMax: options.inboundBytesMax ?? sizes.inboundBytesMax,
     outboundBytesMax: options.outboundBytesMax ?? sizes.outboundBytesMax,
     logQueuedBytesMax: options.logQueuedBytesMax ?? sizes.logQueuedBytesMax,
@@ -457,6 +463,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
   requireWithin('largeRequestThreshold', config.largeRequestThreshold, -1, INT_MAX);
   requireWithin('largeRequestBytesMax', config.largeRequestBytesMax, 1, Number.MAX_SAFE_INTEGER);
   for (const key of OWN_LIMITS) requireWithin(key, config[key] ?? 1, 1, Number.MAX_SAFE_INTEGER);
+  requireWithin('offersBytesMax', config.offersBytesMax ?? 0, 0, Number.MAX_SAFE_INTEGER);
   requireWithin('snapCount', config.snapCount, 2, INT_MAX);
   requireWithin('commitLogCount', config.commitLogCount, 1, INT_MAX);
   requireWithin('snapshotRetainCount', config.snapshotRetainCount, 1, INT_MAX);

@@ -108,6 +108,10 @@ const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
     lenientNumber((draft, value) => (draft.reachabilityCheckTimeoutMs = Math.max(value, 1))),
   ],
   ['leaderServes', leaderServes],
+  [
+    'offersBytesMax',
+    strictNumber((draft, value) => (draft.offersBytesMax = value), { min: 0, max: Number.MAX_SAFE_INTEGER }),
+  ],
   ...OWN_LIMITS.map((key): [string, Reader<ConfigDraft>] => [
     key,
     strictNumber((draft, value) => (draft[key] = value), { min: 1, max: Number.MAX_SAFE_INTEGER }),

@@ -20,7 +20,7 @@ import {
   type Xid,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import { HISTORY_LOST } from 'zookeeper-protocol-ts/internal';
+import { HISTORY_LOST, type Notice, noticeRecord, OFFERS_CODE } from 'zookeeper-protocol-ts/internal';
 import { ConnectionStatistics } from '../admin/connection-statistics.ts';
 import {
   FOUR_LETTER_WORD_BYTES,
@@ -328,6 +328,15 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
    * @param zxid the transaction that caused it. Default: none, for events that a reconnecting client missed
    */
   notify(type: EventType, path: string, zxid: Zxid | Stamp = NO_ZXID): void {
+    this.#writeEvent(type, path, zxid, undefined);
+  }
+
+  /** @internal */
+  tell(notice: Notice): void {
+    this.#writeEvent(OFFERS_CODE, '', NO_ZXID, notice);
+  }
+
+  #writeEvent(type: number, path: string, zxid: Zxid | Stamp, notice: Notice | undefined): void {
     if (this.isClosed) return;
     const writer = this.#borrowedWriter();
     const frame = writer.startFrame();
@@ -335,6 +344,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     writer.writeInt(type);
     writer.writeInt(KeeperState.SyncConnected);
     writer.writeString(path);
+    if (notice !== undefined) noticeRecord.write(writer, notice);
     this.#owner.metrics.counters.watch_bytes += this.#endFrame(writer, frame);
   }
 

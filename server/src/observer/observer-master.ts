@@ -147,4 +147,11 @@ export class ObserverMaster {
   }
 }
 
-const FOR_LEADER: ReadonlySet<QuorumMessage['kind']> = new Set(['ack', 'pong', 'request', 'revalidate', 'secret']);
+const FOR_LEADER: ReadonlySet<QuorumMessage['kind']> = new Set([
+  'ack',
+  'pong',
+  'request',
+  'revalidate',
+  'secret',
+  'wish',
+]);

@@ -27,6 +27,7 @@ import { setWatches } from '../request/set-watches.ts';
 import type { TxnFields } from '../txn-record.ts';
 import type { WatchRefusal, WatchTable } from '../watch/watch-table.ts';
 import type { LeasePromise } from './lease-promise.ts';
+import type { OfferDesk } from './offer-desk.ts';
 
 export interface AnswersOptions {
   readonly clock: Clock;
@@ -38,6 +39,7 @@ export interface AnswersOptions {
   readonly database: Database;
   readonly watches: WatchTable<ClientConnection>;
   readonly promise: LeasePromise;
+  readonly desk?: OfferDesk | undefined;
 }
 
 /**
@@ -58,6 +60,7 @@ export class Answers {
   readonly #database: Database;
   readonly #watches: WatchTable<ClientConnection>;
   readonly #promise: LeasePromise;
+  readonly #desk: OfferDesk | undefined;
   #now: Millis = 0;
   #sinceClockRead = CLOCK_INTERVAL;
 
@@ -72,6 +75,7 @@ export class Answers {
     this.#database = options.database;
     this.#watches = options.watches;
     this.#promise = options.promise;
+    this.#desk = options.desk;
   }
 
   /** Call this before a run of replies. Their latencies share readings, because the clock costs a tenth of a read. */
@@ -106,6 +110,7 @@ export class Answers {
     }
     if (requestKindOf(type) === undefined) return this.#refuse(request);
     this.#promise.onRead(request);
+    this.#desk?.onRead(request);
     const writer = connection.startReply(xid, this.#database.last);
     const traffic = this.#metrics.summarySets.read_per_namespace;
     connection.endReply(read(request, this.#database.tree, this.#watches, writer, traffic));

@@ -3,11 +3,16 @@ import { LEASES_PATH } from 'zookeeper-protocol-ts/internal';
 import type { ClientConnection } from '../connection/client-connection.ts';
 import type { ClientRequest } from '../request/request.ts';
 
-const QUESTION = (() => {
+/** Recognizes `exists` on this path without a watch, by which our client asks what the ensemble can do. */
+export function asksFor(path: string): (request: ClientRequest<ClientConnection>) => boolean {
   const writer = new JuteWriter(32);
-  operations.exists.request.write(writer, { path: LEASES_PATH, watch: false });
-  return Buffer.from(writer.take());
-})();
+  operations.exists.request.write(writer, { path, watch: false });
+  const question = Buffer.from(writer.take());
+  return ({ type, body }) =>
+    type === OpCode.exists && body.remaining === question.length && question.equals(body.peekRemaining());
+}
+
+const isQuestion = asksFor(LEASES_PATH);
 
 /**
  * Tells the clients that ask whether every member keeps leases. Such a client keeps its locks through a lost connection.
@@ -24,8 +29,9 @@ export class LeasePromise {
   }
 
   /** Call it before the reply to a read is written. */
-  onRead({ type, body, origin }: ClientRequest<ClientConnection>): void {
-    if (type !== OpCode.exists || body.remaining !== QUESTION.length || !QUESTION.equals(body.peekRemaining())) return;
+  onRead(request: ClientRequest<ClientConnection>): void {
+    if (!isQuestion(request)) return;
+    const { origin } = request;
     origin.asksForPromise = true;
     if (this.#isMade) this.#tell(origin);
   }

@@ -33,6 +33,7 @@ import type { ClientSessions } from './client-sessions.ts';
 import { ForwardedOrigin } from './forwarded-origin.ts';
 import { type LocalRules, localRouteOf } from './local-route.ts';
 import type { Maintenance } from './maintenance.ts';
+import type { Offering } from './offering.ts';
 import type { Sweeper } from './sweeper.ts';
 import type { WatchNotifier } from './watch-notifier.ts';
 import type { WriteAudit } from './write-audit.ts';
@@ -69,6 +70,7 @@ export interface PipelineOptions {
   readonly answers: Answers;
   readonly authentication: ClientAuthentication;
   readonly watchNotifier: WatchNotifier;
+  readonly offering: Offering | undefined;
   readonly audit?: WriteAudit | undefined;
 }
 
@@ -100,6 +102,7 @@ export class Pipeline implements BatchConsumer {
   readonly #answers: Answers;
   readonly #authentication: ClientAuthentication;
   readonly #watchNotifier: WatchNotifier;
+  readonly #offering: Offering | undefined;
   readonly #audit: WriteAudit | undefined;
   readonly #throttle: RequestThrottle;
   readonly #requests = new SessionRequests<PipelineRequest>();
@@ -146,6 +149,7 @@ export class Pipeline implements BatchConsumer {
     this.#answers = options.answers;
     this.#authentication = options.authentication;
     this.#watchNotifier = options.watchNotifier;
+    this.#offering = options.offering;
     this.#audit = options.audit;
     this.#report = new ApplyReport(options.metrics.summarySets.write_per_namespace);
     this.#throttle = new RequestThrottle(options.config);
@@ -169,7 +173,7 @@ export class Pipeline implements BatchConsumer {
 
   /** Whether a turn could admit a request. Throttled requests wait until others complete. */
   get wantsTurn(): boolean {
-    if (this.#window.mayRelease || this.#sweeper?.wantsTurn) return true;
+    if (this.#window.mayRelease || this.#sweeper?.wantsTurn || this.#offering?.broker?.wantsTurn) return true;
     if (this.#held.length > 0 && this.#leaseEnd() > this.#admitsUntil) return true;
     return this.#inbox.length > 0 && !this.#throttle.isFull(this.#requests.outstanding);
   }
@@ -277,6 +281,7 @@ export class Pipeline implements BatchConsumer {
   /** Stops submitting writes and syncs, even in the middle of a turn. */
   stop(): void {
     this.#window.stop();
+    this.#offering?.broker?.keepHomes(() => false);
   }
 
   // --- before the proposal ---
@@ -321,11 +326,13 @@ export class Pipeline implements BatchConsumer {
     }
     // Such a client leaves a silent server. A slow disk must not look like silence.
     if (type === OpCode.ping && request.origin.asksForPromise) return this.#execute(request);
+    // A wish takes effect at once, so that its offer does not wait for the disk.
+    if (this.#offering?.desk.isWish(request)) return this.#answerWith(request, this.#offering.desk.onWish(request));
     if (this.#throttle.isTooLate(request, now)) return this.#refuseLate(request);
     const route = localRouteOf(request, this.#sessions.local, this.#localRules);
     if (route === 'upgrade') this.#upgrade(sessionId);
     else if (route === 'close') return this.#closeLocal(request);
-    else if (route !== 'usual') return this.#reject(request, route.refused);
+    else if (route !== 'usual') return this.#answerWith(request, route.refused);
     // Requests after closeSession take the write path, so that they are rejected in order.
     const isWrite = requestKindOf(type) === 'write' || (this.#sessions.isClosing(sessionId) && type !== OpCode.ping);
     const mayRun = this.#requests.accept(sessionId, request, isWrite || type === OpCode.sync, request.body.remaining);
@@ -340,7 +347,7 @@ export class Pipeline implements BatchConsumer {
     this.#answerInOrder(request, () => this.#answers.refuseLate(request));
   }
 
-  #reject(request: ClientRequest<ClientConnection>, error: ErrorCode): void {
+  #answerWith(request: ClientRequest<ClientConnection>, error: ErrorCode): void {
     this.#answerInOrder(request, () => this.#answers.reject(request, error));
   }
 
@@ -385,13 +392,19 @@ export class Pipeline implements BatchConsumer {
 
   #apply(record: TxnRecord): void {
     const report = this.#report;
+    const broker = this.#offering?.broker;
+    const hasAskers = broker !== undefined && broker.askerCount > 0;
     // A read between two writes of a batch may set the first watch.
-    report.wantsChanges = this.#audit !== undefined || this.#watchNotifier.hasWatches;
+    report.wantsChanges = this.#audit !== undefined || this.#watchNotifier.hasWatches || hasAskers;
     this.#database.applyRecord(record, report);
     const request = this.#writes.onApplied(record);
     this.#audit?.onApplied(report.toApplied(record.decode()), request);
     // Events leave before any answer that could show the change.
     for (const change of report.changes) this.#watchNotifier.tell(change, record.stamp);
+    if (hasAskers) {
+      const { sessionId } = record;
+      for (const change of report.changes) broker.onChange(change, sessionId);
+    }
     const { type } = record.body;
     if (type === OpCode.closeSession) {
       this.#closeSession(record.sessionId, request);

@@ -28,6 +28,7 @@ import type { Home, Request } from '../request/request.ts';
 import { excessEphemerals, SESSION_ENDS } from '../session/session-end.ts';
 import { isIssuedBy } from '../session/session-id.ts';
 import { Stamp } from '../tree/stamp.ts';
+import { ZnodePath } from '../tree/znode-path.ts';
 import type { TxnRecord } from '../txn-record.ts';
 import { BatchWriter } from '../zab/batch.ts';
 import type { ClientSessions } from './client-sessions.ts';
@@ -87,6 +88,9 @@ export class Proposals<R extends Request> implements Writes<R> {
   flush(): void {
     if (this.#batch.count > 0) this.#options.agreement.step({ kind: 'propose', batch: this.#batch.take() });
   }
+
+  /** For a znode of the tree: whether its deletion is proposed. */
+  readonly isLeaving = (path: string): boolean => this.#changes.get(ZnodePath.of(path)) === undefined;
 
   #prepare(request: R): void {
     const { database, runLog, sessions } = this.#options;

@@ -38,6 +38,7 @@ import type { Cxids } from './cxids.ts';
 import { Forwarding } from './forwarding.ts';
 import { LeasePromise } from './lease-promise.ts';
 import { Maintenance } from './maintenance.ts';
+import { Offering } from './offering.ts';
 import { Pipeline, type PipelineRequest } from './pipeline.ts';
 import { Proposals } from './proposals.ts';
 import { reconfigureOf } from './reconfigure.ts';
@@ -83,6 +84,8 @@ export class Serving {
   readonly pipeline: Pipeline;
   readonly maintenance: Maintenance;
   readonly secrets: SecretExchange;
+  /** Undefined unless this server and its leader make offers. */
+  readonly offering: Offering | undefined;
   readonly #agreement: QuorumDriver;
   readonly #promise: LeasePromise;
   readonly #hasObserverMasters: boolean;
@@ -103,7 +106,14 @@ export class Serving {
     };
     const promise = new LeasePromise(connections);
     this.#promise = promise;
-    const answers = new Answers({ clock, runLog, hash, config, statistics, metrics, database, watches, promise });
+    const isLeaving = (path: string) => this.#writes instanceof Proposals && this.#writes.isLeaving(path);
+    const offering =
+      !isReadOnly && agreement.hasOffers ? new Offering(options, leads ? isLeaving : undefined) : undefined;
+    this.offering = offering;
+    const answers = new Answers({
+      ...{ clock, runLog, hash, config, statistics, metrics, database, watches, promise },
+      desk: offering?.desk,
+    });
     // The answers of a read-only server promise nothing about a session, so they need no lease.
     const leaseEnd = isReadOnly ? () => Number.POSITIVE_INFINITY : () => agreement.peer.leaseEnd;
     this.secrets = new SecretExchange({ config, clock, agreement, file: secretFile, runLog, onFailure });
@@ -145,6 +155,7 @@ export class Serving {
     this.pipeline = new Pipeline({
       ...{ config, clock, metrics, database, sessions, answers, connections, connectionMemory },
       leaseEnd,
+      offering,
       writes: this.#writes,
       maintenance: this.maintenance,
       sweeper,
@@ -160,6 +171,18 @@ export class Serving {
       audit: config.auditEnabled ? new WriteAudit(options) : undefined,
     });
     if (leads) for (const sessionId of database.endingSessions) this.#goOnEnding(sessionId, ask);
+  }
+
+  nextDeadline(): Millis {
+    const ofOffers = this.offering?.broker?.dueAt ?? Number.POSITIVE_INFINITY;
+    return Math.min(this.sessions.nextDeadline(), this.maintenance.nextDeadline(), ofOffers);
+  }
+
+  wake(now: Millis, lateMs: Millis): void {
+    this.sessions.wake(now, lateMs);
+    this.maintenance.wake(now);
+    this.secrets.wake();
+    this.offering?.turn();
   }
 
   /** Handles what has arrived since the last turn. */

@@ -63,6 +63,7 @@ export function openAgreement(options: AgreementOptions): QuorumDriver {
   options.onLists(lists);
   return new QuorumDriver({
     ...{ self, lists, peer, timing, frameBytesMax, history, runLog, now, user, consumer, ports: config },
+    allowsOffers: config.offersBytesMax !== 0,
     onClientAddress: () => options.onLists(lists),
     network: options.networkFor(membership),
     queuedBytesMax: sizes.peerQueuedBytesMax,

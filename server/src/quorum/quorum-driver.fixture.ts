@@ -132,6 +132,7 @@ export class Stage {
       onTouched: (sessions) => events.push(`touched ${sessions.map(({ sessionId }) => sessionId)}`),
       isSessionValid: (_, sessionId) => sessionId === SESSION,
       onRevalidated: (sessionId, isValid) => events.push(`revalidated ${sessionId} ${isValid}`),
+      onOffers: () => events.push('offers'),
       onSecret: () => events.push('secret'),
       onLearnersChanged: () => undefined,
       takeTouched: () => [{ sessionId: SESSION, timeoutMs: 4000 }],

@@ -13,6 +13,7 @@ import type { Batch } from '../zab/batch.ts';
 import type { EpochKind, LinkId } from '../zab/contract.ts';
 import type { ZabTiming } from '../zab/leader.ts';
 import type { SyncProgress } from '../zab/learner-sync.ts';
+import type { OffersMessage } from '../zab/messages.ts';
 import { type QuorumMessage, type SecretMessage, TOUCHED_SESSION_BYTES, type TouchedSession } from '../zab/messages.ts';
 import type { BatchConsumer } from './batch-consumer.ts';
 import { dialServer } from './dial-server.ts';
@@ -38,6 +39,7 @@ export interface QuorumDriverUser {
   /** Requests a turn, which ends by flushing the log and the peer streams. */
   askForTurn(): void;
   onSecret(link: LinkId, message: SecretMessage): void;
+  onOffers(link: LinkId, message: OffersMessage): void;
   /** Callbacks on the leader. */
   onLearnersChanged(): void;
   onTouched(sessions: readonly TouchedSession[]): void;
@@ -77,6 +79,8 @@ export interface QuorumDriverOptions {
   readonly runLog: RunLog;
   /** Undefined for a standalone server. */
   readonly metrics?: QuorumMetrics | undefined;
+  /** Whether this server makes offers, or passes them on. Default: false. */
+  readonly allowsOffers?: boolean;
   readonly frameBytesMax: number;
   readonly queuedBytesMax?: QuorumStreamOwner['queuedBytesMax'];
   /** How other servers are reached, and reach this one. */
@@ -125,6 +129,8 @@ export class QuorumDriver implements QuorumStreamOwner {
   readonly #inputs: Input[] = [];
   #isStepping = false;
   #isStopped = false;
+  /** The last link on which a leader has announced offers. */
+  #offeringLink: LinkId | undefined;
 
   constructor(options: QuorumDriverOptions) {
     this.#options = options;
@@ -196,6 +202,12 @@ export class QuorumDriver implements QuorumStreamOwner {
 
   get role(): Role | undefined {
     return this.#peer.role;
+  }
+
+  /** Whether this server allows offers, and so does the leader that it follows. */
+  get hasOffers(): boolean {
+    const { following } = this.#peer;
+    return this.#options.allowsOffers === true && (following === undefined || following.link === this.#offeringLink);
   }
 
   /** Why this server must not serve its data, with the remedy. */
@@ -363,6 +375,7 @@ export class QuorumDriver implements QuorumStreamOwner {
   #receive(link: LinkId, message: QuorumMessage): void {
     const isFirst = message.kind === 'learnerInfo' || message.kind === 'leaderInfo';
     const refusal = isFirst ? this.#guard?.onIntroduced(link, message.kind, message.introduction) : undefined;
+    if (message.kind === 'leaderInfo' && message.hasOffers) this.#offeringLink = link;
     if (refusal === undefined) this.step({ kind: 'message', link, message });
     else this.#link(link)?.close(refusal);
   }
@@ -445,13 +458,15 @@ export class QuorumDriver implements QuorumStreamOwner {
       case 'syncCompleted':
         return this.consumer.onSyncCompleted(output.id);
       case 'send':
-        return this.toLearner(output.link, this.#guard?.beforeSending(output.link, output.message) ?? output.message);
+        return this.#send(output.link, output.message);
       case 'ask':
         return this.consumer.onAsked(output.link, output.requests);
       case 'touch':
         return this.#user.onTouched(output.sessions);
       case 'secret':
         return this.#user.onSecret(output.link, output.message);
+      case 'offers':
+        return this.#user.onOffers(output.link, output.message);
       case 'check':
         return this.#guard?.onCheck(output.link, output.message);
       case 'examine':
@@ -495,6 +510,11 @@ export class QuorumDriver implements QuorumStreamOwner {
       default:
         return assertNever(output);
     }
+  }
+
+  #send(link: LinkId, bare: QuorumMessage): void {
+    const message = this.#guard?.beforeSending(link, bare) ?? bare;
+    this.toLearner(link, message.kind === 'leaderInfo' && this.hasOffers ? { ...message, hasOffers: true } : message);
   }
 
   #onRoleChanged(role: Role | undefined, reason: string): void {

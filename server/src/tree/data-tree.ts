@@ -13,6 +13,7 @@ import {
 import { ByteRange, equalBytes } from '../byte-range.ts';
 import { assert } from '../invariant.ts';
 import { AclTable } from './acl-table.ts';
+import { Grandchildren } from './grandchildren.ts';
 import { CONTAINER_OWNER, isEphemeralOwner, NO_OWNER, ownerSeenByClients, ttlOf } from './owner.ts';
 import { PathIndex } from './path-index.ts';
 import { Stamp } from './stamp.ts';
@@ -46,6 +47,7 @@ export class DataTree {
   readonly #digest = new TreeDigest(this.#columns);
   /** The images in progress. Each is notified before a znode changes. */
   #images: TreeImage[] = [];
+  readonly #walks = new Set<Grandchildren>();
   readonly #ephemerals = new Map<SessionId, Set<Znode>>();
   readonly #containers = new Set<Znode>();
   readonly #ttlZnodes = new Set<Znode>();
@@ -137,6 +139,17 @@ export class DataTree {
       names.push(this.pathOf(child).slice(nameStart));
     }
     return names;
+  }
+
+  /** {@link endWalk} must follow. */
+  beginWalk(top: Znode): Grandchildren {
+    const walk = new Grandchildren(this.#columns, top);
+    this.#walks.add(walk);
+    return walk;
+  }
+
+  endWalk(walk: Grandchildren): void {
+    this.#walks.delete(walk);
   }
 
   /** Writes {@link children} as a vector. @returns the bytes of the names */
@@ -588,6 +601,7 @@ export class DataTree {
     this.#columns.pathBytes(node, this.#path.range);
     const path = this.#path.scan();
     if (this.#images.length > 0) this.#notifyImages(node);
+    if (this.#walks.size > 0) for (const walk of this.#walks) walk.beforeRemoval(node);
     this.#digest.removed(node);
     this.#forgetContents(node);
     this.#approximateBytes -= path.units;

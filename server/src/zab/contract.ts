@@ -1,6 +1,13 @@
 import type { Brand, Epoch, ServerId, SessionId, Zxid } from 'zookeeper-protocol-ts';
 import type { Batch } from './batch.ts';
-import type { CheckMessage, ForwardedRequest, QuorumMessage, SecretMessage, TouchedSession } from './messages.ts';
+import type {
+  CheckMessage,
+  ForwardedRequest,
+  OffersMessage,
+  QuorumMessage,
+  SecretMessage,
+  TouchedSession,
+} from './messages.ts';
 
 /**
  * The inputs and outputs of the ZAB state machines. The server reports an event, and performs the returned outputs in
@@ -106,6 +113,7 @@ export type Output =
   | { readonly kind: 'pong'; readonly link: LinkId; readonly zxid: Zxid }
   /** The other end of the link has sent its session secret. */
   | { readonly kind: 'secret'; readonly link: LinkId; readonly message: SecretMessage }
+  | { readonly kind: 'offers'; readonly link: LinkId; readonly message: OffersMessage }
   /** The other end of the link has sent its id and digest. */
   | { readonly kind: 'check'; readonly link: LinkId; readonly message: CheckMessage }
   /** Serve in this role from now on. */

@@ -226,6 +226,8 @@ export class Leader {
         return [{ kind: 'touch', sessions: message.touched }, ...this.#onPong(learner, message.zxid, clockMs)];
       case 'secret':
         return learner.phase === 'serving' && learner.version !== undefined ? [{ kind: 'secret', link, message }] : [];
+      case 'wish':
+        return learner.phase === 'serving' ? [{ kind: 'offers', link, message }] : [];
       case 'check':
         return isForwarded(learner.phase) ? [{ kind: 'check', link, message }] : [];
       case 'request':

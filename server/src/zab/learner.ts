@@ -293,6 +293,8 @@ export class Learner {
         return [{ kind: 'revalidated', sessionId: message.sessionId, isValid: message.isValid }];
       case 'secret':
         return [{ kind: 'secret', link, message }];
+      case 'notice':
+        return [{ kind: 'offers', link, message }];
       case 'check':
         return [{ kind: 'check', link, message }];
       case 'synced':

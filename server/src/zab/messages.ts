@@ -21,8 +21,10 @@ import {
   ZERO_ZXID,
   type Zxid,
 } from 'zookeeper-protocol-ts';
+import { type Notice, noticeRecord, type Wish, wishRecord } from 'zookeeper-protocol-ts/internal';
 import {
   type EnsembleId,
+  fieldsIn,
   formatId,
   formatIntroduction,
   type Introduction,
@@ -59,6 +61,8 @@ export type QuorumMessage =
       readonly epoch: Epoch;
       readonly version?: AnnouncedVersion;
       readonly introduction?: Introduction | undefined;
+      /** The leader, and any follower in between, knows {@link OffersMessage}. On the wire, ` offers=1` ends the packet. */
+      readonly hasOffers?: true | undefined;
     }
   /**
    * The learner accepts the epoch. If it did so before, it omits `currentEpoch` and doesn't count toward the quorum.
@@ -94,7 +98,13 @@ export type QuorumMessage =
   | { readonly kind: 'handOver'; readonly successor: ServerId }
   | CheckMessage
   | RelayMessage
-  | SecretMessage;
+  | SecretMessage
+  | OffersMessage;
+
+/** A wish of a learner's client, whose session is the packet's zxid, or the leader's notice for it. */
+export type OffersMessage =
+  | { readonly kind: 'wish'; readonly sessionId: SessionId; readonly identities: readonly Id[]; readonly wish: Wish }
+  | { readonly kind: 'notice'; readonly notice: Notice };
 
 /**
  * From a leader: the id of its ensemble, and the digest of its database at `zxid`. A follower sends it back with the id
@@ -252,6 +262,11 @@ export function toMessage({ type, zxid, data, authinfo }: QuorumPacket, sender: 
       return readRelay({ type, zxid, data, authinfo }, sender);
     case QuorumPacketType.SECRET:
       return readSecret(contents(data, 'secret'));
+    case QuorumPacketType.OFFERS: {
+      const reader = contents(data, 'wish or notice');
+      if (sender === 'leader') return { kind: 'notice', notice: noticeRecord.read(reader) };
+      return { kind: 'wish', sessionId: toSessionId(zxid), identities: authinfo ?? [], wish: wishRecord.read(reader) };
+    }
     case QuorumPacketType.CHECK: {
       const reader = contents(data, 'digest');
       const digest = BigInt.asUintN(64, reader.readLong());
@@ -347,6 +362,16 @@ export function toPacket(message: QuorumMessage): QuorumPacket {
       return toRelayPacket(message);
     case 'secret':
       return packet(QuorumPacketType.SECRET, NO_ZXID, writeSecret(message));
+    case 'wish': {
+      const data = written((writer) => wishRecord.write(writer, message.wish));
+      return { ...packet(QuorumPacketType.OFFERS, toZxid(message.sessionId), data), authinfo: message.identities };
+    }
+    case 'notice':
+      return packet(
+        QuorumPacketType.OFFERS,
+        NO_ZXID,
+        written((writer) => noticeRecord.write(writer, message.notice)),
+      );
     case 'check':
       return packet(QuorumPacketType.CHECK, message.zxid, writeCheck(message));
     case 'handOver':
@@ -416,18 +441,24 @@ function required(data: Uint8Array | null, what: string): Uint8Array {
 
 const contents = (data: Uint8Array | null, what: string): JuteReader => new JuteReader(required(data, what));
 
-type Announcement = Pick<Extract<QuorumMessage, { kind: 'leaderInfo' }>, 'version' | 'introduction'>;
+type Announcement = Pick<Extract<QuorumMessage, { kind: 'leaderInfo' }>, 'version' | 'introduction' | 'hasOffers'>;
 
 function readAnnouncement(reader: JuteReader): Announcement {
   const text = Buffer.from(reader.readRemaining()).toString('latin1');
   const version = /^curator-ts\/([\w.+-]{1,64})/.exec(text)?.[1];
-  return { version, introduction: version === undefined ? undefined : parseIntroduction(text) };
+  if (version === undefined) return { version };
+  return {
+    version,
+    introduction: parseIntroduction(text),
+    hasOffers: fieldsIn(text).get('offers') === '1' || undefined,
+  };
 }
 
-function writeAnnouncement(writer: JuteWriter, { version, introduction }: Announcement): void {
+function writeAnnouncement(writer: JuteWriter, { version, introduction, hasOffers }: Announcement): void {
   if (version === undefined) return;
   writer.writeRaw(Buffer.from(`curator-ts/${version}`));
   if (introduction !== undefined) writer.writeRaw(Buffer.from(` ${formatIntroduction(introduction)}`));
+  if (hasOffers) writer.writeRaw(Buffer.from(' offers=1'));
 }
 
 const writeCheck = ({ digest, ensemble, verdict }: CheckMessage): Uint8Array =>

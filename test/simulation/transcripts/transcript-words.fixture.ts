@@ -101,6 +101,9 @@ export function messageText(message: QuorumMessage): string {
       return `HANDOVER to ${message.successor}`;
     case 'secret':
       return `SECRET ${message.mode}`;
+    case 'wish':
+    case 'notice':
+      return 'OFFERS';
     case 'pong': {
       const heard = message.touched.map((each) => `, heard ${toHex(each.sessionId)} for ${each.timeoutMs} ms`);
       return `PING ${zxidText(message.zxid)} answered${heard.join('')}`;
