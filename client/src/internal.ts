@@ -8,7 +8,7 @@ export {
   shareClasses,
   withJson,
 } from 'zookeeper-protocol-ts';
-export { type TimedHandler, testTimeOf } from 'zookeeper-protocol-ts/internal';
+export { type Notice, OFFERS_MAX, type TimedHandler, testTimeOf } from 'zookeeper-protocol-ts/internal';
 export {
   AsyncScopes,
   inBackground,
@@ -79,6 +79,7 @@ export {
   type TransactionOutcome,
   tryTransaction,
 } from './operations/try-transaction.ts';
+export type { Asker } from './session/offer-line.ts';
 export { startLimit } from './session/transport.ts';
 export { startHandlerLimit, startOwnTimer } from './test-time/keep-alive-clock.ts';
 export { callHandler, followCall, followStoring } from './test-time/waits.ts';
