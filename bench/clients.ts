@@ -5,6 +5,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { CuratorFramework, ExponentialBackoffRetry, ZooKeeper } from 'zookeeper-client-ts';
+import { peer } from './peer.ts';
 
 export const CLIENTS = ['ZooKeeper', 'CuratorFramework', 'node-zookeeper-client', 'zookeeper'] as const;
 export type ClientName = (typeof CLIENTS)[number];
@@ -96,9 +97,6 @@ async function openFramework(connectString: string): Promise<MeasuredClient> {
     close: () => void client.close(),
   };
 }
-
-/** Loads a package from the folder PEERS. */
-export const peer = (name: string): unknown => createRequire(join(peers ?? '.', 'package.json'))(name);
 
 async function openCallbackClient(connectString: string): Promise<MeasuredClient> {
   const { createClient } = peer('node-zookeeper-client') as {

@@ -6,9 +6,11 @@ import { type Closable, type JobData, SYSTEMS, type SystemName, sharedNow } from
 export type Order =
   /** The worker continues until `stop`. */
   | { readonly kind: 'work'; readonly name: string; readonly concurrency: number; readonly notesStarts: boolean }
-  | { readonly kind: 'report' | 'weigh' | 'stop' };
+  /** Closes the worker, and starts another. The counts go on. */
+  | { readonly kind: 'restart'; readonly name: string; readonly concurrency: number }
+  | { readonly kind: 'reset' | 'report' | 'weigh' | 'stop' };
 
-/** Counts from the last `work`. */
+/** Counts from the last `work` or `reset`. */
 export interface Report {
   readonly jobs: number;
   readonly firstEndedAt: number;
@@ -68,7 +70,11 @@ process.on('message', async (order: Order) => {
     round = newRound();
     notesStarts = order.notesStarts;
     worker = await system.worker(order.name, order.concurrency, work);
-  } else if (order.kind === 'stop') await worker?.close();
+  } else if (order.kind === 'restart') {
+    await worker?.close();
+    worker = await system.worker(order.name, order.concurrency, work);
+  } else if (order.kind === 'reset') round = newRound();
+  else if (order.kind === 'stop') await worker?.close();
   const eventBytes = system.eventBytes() - round.eventBytes;
   const memory = order.kind === 'weigh' ? weigh() : { heapMb: 0, rssMb: 0 };
   process.send?.({ ...round, ...memory, eventBytes, peakMb: order.kind === 'stop' ? peakMb() : 0 } satisfies Report);

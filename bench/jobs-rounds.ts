@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Order, Report } from './jobs-process.ts';
 import { type JobData, type Producer, SYSTEMS, type System, type SystemName, sharedNow } from './jobs-systems.ts';
+import { TIME_SCALE } from './machine.ts';
 import { median } from './rates.ts';
 
 export interface Load {
@@ -42,9 +43,27 @@ export interface Quiet {
   readonly rssMb: number;
 }
 
+/** A queue whose workers are running, each with one job at a time. */
+export interface Fleet {
+  readonly producer: Producer;
+  /** Closes a worker, and starts another in its process. */
+  restart(worker: number): Promise<unknown>;
+  /** Measures from the call of `cause` until so many jobs have ended. */
+  measure(jobs: number, cause: () => Promise<unknown>): Promise<Served>;
+}
+
+export interface Served {
+  /** From the call of `add` to the start, for the jobs that carry their time. */
+  readonly waitsMs: readonly number[];
+  readonly rate: number;
+  /** The server's replies and events per job, to workers and producer. */
+  readonly sent: number;
+}
+
 export interface Server {
   readonly port: number;
   requestCount?(): Promise<number>;
+  sentCount?(): Promise<number>;
   writeCount?(): Promise<number>;
 }
 
@@ -53,10 +72,6 @@ const BULK_JOBS = 1_000;
 const SETTLE_MS = 300;
 const POLL_MS = 250;
 const STALL_MS = 60_000;
-const ADD_INTERVAL_MS = 10;
-/** A steady load begins with so many jobs whose waits don't count. */
-const LEADING_JOBS = 100;
-const STEADY_JOB_MS = 5;
 const TIMED_CALLS = 9;
 /** The writes with which workers join a queue are over after this time. */
 const JOIN_MS = 3_000;
@@ -100,14 +115,7 @@ export class Contestant implements AsyncDisposable {
    */
   drain(load: Load): Promise<Drained> {
     return this.#withQueue(async (producer, name) => {
-      for (let added = 0; added < load.jobs; added += BULK_JOBS) {
-        const length = Math.min(BULK_JOBS, load.jobs - added);
-        const toJob = (index: number): JobData => ({ ms: load.isTimed ? 20 + ((index * 13) % 31) : 0 });
-        await producer.addBulk(
-          Array.from({ length }, (_, index) => toJob(added + index)),
-          load.key,
-        );
-      }
+      await fill(producer, load);
       if (load.perSecond !== undefined) await producer.limitRate(load.perSecond);
       await producer.pause();
       const requestsBefore = await this.#requestCount();
@@ -130,35 +138,22 @@ export class Contestant implements AsyncDisposable {
     });
   }
 
-  /** Adds jobs one by one while the workers are idle. Resolves to the times from the call of `add` to the start. */
-  trickle(load: Load): Promise<number[]> {
+  /** Starts all workers on a new queue, and keeps them running during `round`. */
+  withFleet<T>(round: (fleet: Fleet) => Promise<T>): Promise<T> {
+    const load = { workers: this.#children.length, concurrency: 1, jobs: 1 };
     return this.#withQueue(async (producer, name) => {
       // This creates the queue and connects the producer, which the first job should not pay for.
       await producer.add({ ms: 0 });
       await this.#startWorkers(load, name);
-      for (let added = 1; added < load.jobs; added++) {
-        await producer.add({ ms: 0, addedAt: sharedNow() });
-        await sleep(ADD_INTERVAL_MS);
-      }
       await this.#untilDone(load);
-      return (await this.#send(load.workers, { kind: 'stop' })).flatMap(({ waitsMs }) => waitsMs);
-    });
-  }
-
-  /** Like {@link trickle}, but short jobs come at 100 a second, however long `add` takes. */
-  steady(load: Load): Promise<number[]> {
-    return this.#withQueue(async (producer, name) => {
-      await producer.add({ ms: 0 });
-      await this.#startWorkers(load, name);
-      const jobs = LEADING_JOBS + load.jobs;
-      const startedAt = sharedNow() + SETTLE_MS;
-      const add = async (_: unknown, index: number) => {
-        await sleep(startedAt + index * ADD_INTERVAL_MS - sharedNow());
-        await producer.add({ ms: STEADY_JOB_MS, ...(index >= LEADING_JOBS && { addedAt: sharedNow() }) });
-      };
-      await Promise.all(Array.from({ length: jobs }, add));
-      await this.#untilDone({ ...load, jobs: 1 + jobs });
-      return (await this.#send(load.workers, { kind: 'stop' })).flatMap(({ waitsMs }) => waitsMs);
+      await sleep(JOIN_MS);
+      const result = await round({
+        producer,
+        restart: (worker) => this.#send(1, { kind: 'restart', name, concurrency: load.concurrency }, worker),
+        measure: (jobs, cause) => this.#measure({ ...load, jobs }, cause),
+      });
+      await this.#send(load.workers, { kind: 'stop' });
+      return result;
     });
   }
 
@@ -231,6 +226,24 @@ export class Contestant implements AsyncDisposable {
     }
   }
 
+  async #measure(load: Load, cause: () => Promise<unknown>): Promise<Served> {
+    const sentCount = async () => (await this.#server.sentCount?.()) ?? Number.NaN;
+    await this.#send(load.workers, { kind: 'reset' });
+    const sentBefore = await sentCount();
+    const startedAt = sharedNow();
+    await cause();
+    const reports = await this.#untilDone(load);
+    const jobs = sumOf(reports, 'jobs');
+    if (jobs > load.jobs) throw new Error(`${this.name} ran ${jobs} of ${load.jobs} jobs`);
+    // The ends of the last jobs are still being stored.
+    await sleep(SETTLE_MS);
+    return {
+      waitsMs: reports.flatMap(({ waitsMs }) => waitsMs),
+      rate: (1000 * jobs) / (maxOf(reports, 'lastEndedAt') - startedAt),
+      sent: ((await sentCount()) - sentBefore) / jobs,
+    };
+  }
+
   async #startWorkers({ workers, concurrency, perSecond }: Load, name: string): Promise<void> {
     await this.#send(workers, { kind: 'work', name, concurrency, notesStarts: perSecond !== undefined });
     await sleep(SETTLE_MS);
@@ -256,14 +269,28 @@ export class Contestant implements AsyncDisposable {
     return (await this.#server.writeCount?.()) ?? Number.NaN;
   }
 
-  #send(count: number, order: Order): Promise<Report[]> {
-    const children = this.#children.slice(0, count);
+  #send(count: number, order: Order, first = 0): Promise<Report[]> {
+    const children = this.#children.slice(first, first + count);
     for (const child of children) child.send(order);
     return this.#answersOf(children);
   }
 
   #answersOf(children: readonly ChildProcess[]): Promise<Report[]> {
     return Promise.race([Promise.all(children.map(async (child) => (await once(child, 'message'))[0])), this.#failure]);
+  }
+}
+
+/** A number of jobs, under TIME_SCALE. */
+export const scaled = (jobs: number): number => Math.max(2, Math.round(jobs * TIME_SCALE));
+
+/** The length of a timed job: 20 to 50 ms. */
+export const timedMs = (index: number): number => 20 + ((index * 13) % 31);
+
+export async function fill(producer: Producer, load: Pick<Load, 'jobs' | 'isTimed' | 'key'>): Promise<void> {
+  for (let added = 0; added < load.jobs; added += BULK_JOBS) {
+    const length = Math.min(BULK_JOBS, load.jobs - added);
+    const toJob = (_: unknown, index: number): JobData => ({ ms: load.isTimed ? timedMs(added + index) : 0 });
+    await producer.addBulk(Array.from({ length }, toJob), load.key);
   }
 }
 

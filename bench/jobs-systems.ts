@@ -1,8 +1,5 @@
 /** What `jobs.ts` compares: our `JobQueue`, and BullMQ on Redis. Both keep the results of the latest 1,000 jobs. */
-import { connect } from 'zookeeper-client-ts';
-import { JobQueue } from 'zookeeper-recipes-ts';
-import { peer } from './clients.ts';
-import { portsCountingEvents } from './event-bytes.ts';
+import { peer } from './peer.ts';
 
 const KEPT_RESULTS = 1_000;
 /** Above the largest backlog that is measured. */
@@ -42,12 +39,19 @@ export interface System extends Closable {
   eventBytes(): number;
 }
 
+type Sdk = typeof import('zookeeper-client-ts') & typeof import('zookeeper-recipes-ts');
+/** The bundle that users get. It loads in a third of the time of its parts, which counts with a hundred processes. */
+const loadSdk = (): Promise<Sdk> => import(new URL('../../dist/index.js', import.meta.url).href);
+
 async function ours(port: number, countsEvents: boolean): Promise<System> {
+  const { connect, JobQueue } = await loadSdk();
   let eventBytes = countsEvents ? 0 : Number.NaN;
-  const ports = portsCountingEvents((bytes) => {
-    eventBytes += bytes;
-  });
-  const client = await connect(`${host}:${port}`, { sessionTimeoutMs: 40_000, ...(countsEvents && { ports }) });
+  const ports =
+    countsEvents &&
+    (await import('./event-bytes.ts')).portsCountingEvents((bytes) => {
+      eventBytes += bytes;
+    });
+  const client = await connect(`${host}:${port}`, { sessionTimeoutMs: 40_000, ...(ports && { ports }) });
   const queueAt = (name: string) =>
     new JobQueue<JobData, string>(client, `/${name}`, { maxBacklog: BACKLOG_MAX, keepDone: { count: KEPT_RESULTS } });
   return {
@@ -121,7 +125,8 @@ async function BullMQ(port: number): Promise<System> {
   };
 }
 
-export const SYSTEMS = { ours, BullMQ };
+/** `on Apache` is our SDK on Apache's server. */
+export const SYSTEMS = { ours, 'on Apache': ours, BullMQ };
 export type SystemName = keyof typeof SYSTEMS;
 
 /** In ms, on a clock that all processes of the machine share. */

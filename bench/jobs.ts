@@ -1,20 +1,19 @@
 /**
  * `npm run bench -- jobs`: `JobQueue` beside BullMQ on a Redis that syncs every write, with the goal of each figure.
- * BullMQ needs `redis-server` on the PATH, and `bullmq` and `ioredis` in the folder PEERS.
+ * BullMQ needs `redis-server` on the PATH, and `bullmq` and `ioredis` in the folder PEERS. The group `fleet` also runs our
+ * SDK on Apache's server, if that is installed.
  *
  * RECIPES selects the groups in {@link GROUPS} by a regular expression. TIME_SCALE multiplies the numbers of jobs and
- * schedules, and the quiet time. DRAIN_SECONDS limits the time for which the million is drained.
+ * schedules, and the time beside schedules. DRAIN_SECONDS limits the time for which the million is drained.
  */
-import { execFile } from 'node:child_process';
 import { loadavg } from 'node:os';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { Contestant, type Drained, type Load, type Quiet, type Server } from './jobs-rounds.ts';
+import { FLEET_WORKERS, runShapes, type Shapes } from './jobs-fleet.ts';
+import { Contestant, type Drained, type Load, type Quiet, type Served, type Server, scaled } from './jobs-rounds.ts';
 import type { SystemName } from './jobs-systems.ts';
 import { roundTripsOf, type Trips } from './jobs-trips.ts';
 import { TIME_SCALE, watchNoise } from './machine.ts';
 import { median, startPeer } from './rates.ts';
-import { ask, MeasuredServer } from './servers.ts';
+import { ask, MeasuredServer, makes } from './servers.ts';
 
 const SELECTED = new RegExp(process.env.RECIPES ?? '');
 const DRAIN_MS = 1000 * Number(process.env.DRAIN_SECONDS ?? 15);
@@ -22,31 +21,45 @@ const DRAIN_MS = 1000 * Number(process.env.DRAIN_SECONDS ?? 15);
 const LIMITED_SECONDS = 20;
 const QUIET_MS = 20_000;
 
-const scaled = (jobs: number): number => Math.max(2, Math.round(jobs * TIME_SCALE));
 const timedLoad = (workers: number): Load => ({ workers, concurrency: 1, jobs: workers * scaled(200), isTimed: true });
 const instantLoad = (workers: number, jobs: number): Load => ({ workers, concurrency: 50, jobs: scaled(jobs) });
 
 type Servers = ReadonlyMap<SystemName, Server>;
 /** A figure for each system; NaN for one that takes no part. */
-type Pair = Record<SystemName, number>;
+type Figures = Record<SystemName, number>;
 
 const GROUPS: Record<string, (servers: Servers, rounds: number) => Promise<void>> = {
-  /** The usual state of a service: most workers wait. */
-  async idle(servers, rounds) {
-    const load = { workers: 50, concurrency: 1, jobs: scaled(300) };
-    const program = fileURLToPath(new URL('jobs-events-process.js', import.meta.url));
-    const { stdout } = await promisify(execFile)(process.execPath, [program, `${load.workers}`]);
-    printRow('events per job, 50 idle workers, simulated', { ours: Number(stdout), BullMQ: Number.NaN }, { max: 10 });
-    const waits = await alternate(servers, load, rounds, (each) => each.steady(load));
-    const title = 'from add to the start, 50 idle workers, 100 jobs a second, median, ms';
-    printRow(title, percentiles(waits, 0.5), { ratioMax: 3 });
-    printRow('the same, p99', percentiles(waits, 0.99));
+  /** What a service meets. `jobs-fleet.ts` has the shapes. */
+  async fleet(servers, rounds) {
+    await using apache = makes().includes('Apache ZooKeeper')
+      ? await MeasuredServer.start('Apache ZooKeeper')
+      : undefined;
+    const all = apache === undefined ? servers : new Map(servers).set('on Apache', apache);
+    const workers = FLEET_WORKERS;
+    const round = (each: Contestant) => each.withFleet(runShapes);
+    const warmUp = (each: Contestant) => each.drain({ ...timedLoad(workers), jobs: scaled(20 * workers) });
+    const results = await alternate(all, { workers }, rounds, round, warmUp);
+    const of = (shape: keyof Shapes) =>
+      new Map([...results].map(([system, shapes]) => [system, shapes.flatMap((each) => each[shape])]));
+    const printSent = (shape: keyof Shapes) =>
+      printRow('replies and events per job', medians(of(shape), 'sent'), { max: 10 });
+    printRow(`${workers} workers, 60 % busy: from add to the start, median, ms`, waits(of('busy'), 0.5), {
+      ratioMax: 2.5,
+    });
+    printRow('its p99, ms', waits(of('busy'), 0.99), { ratioMax: 2 });
+    printSent('busy');
+    printRow('workers restart in turn: median, ms', waits(of('restarts'), 0.5), { ratioMax: 3 });
+    printSent('restarts');
+    printRow('a burst after four quiet seconds: median, ms', waits(of('bursts'), 0.5), { ratioMax: 2.5 });
+    printSent('bursts');
+    printRow('a backlog: jobs per second', medians(of('backlog'), 'rate'), { ratioMin: 0.6 });
+    printSent('backlog');
   },
 
   async trips(servers) {
     const trips = new Map<SystemName, Trips>();
     for (const [system, server] of servers) trips.set(system, await roundTripsOf(system, server));
-    const of = (figure: keyof Trips) => toPair((system) => trips.get(system)?.[figure] ?? Number.NaN);
+    const of = (figure: keyof Trips) => toFigures((system) => trips.get(system)?.[figure] ?? Number.NaN);
     printRow('round trips for the next job of a key (BullMQ: no key)', of('nextOfKey'), { max: 2 });
     printRow('round trips of add with an id', of('addWithId'), { max: 1 });
     printRow('round trips of counts()', of('counts'), { max: 1 });
@@ -84,13 +97,6 @@ const GROUPS: Record<string, (servers: Servers, rounds: number) => Promise<void>
     }
   },
 
-  async latency(servers, rounds) {
-    const load = { workers: 4, concurrency: 1, jobs: scaled(200) };
-    const results = await alternate(servers, load, rounds, (each) => each.trickle(load));
-    printRow('from add to the start, 4 idle workers, median, ms', percentiles(results, 0.5));
-    printRow('the same, p99', percentiles(results, 0.99), { ratioMax: 2 });
-  },
-
   /** Each limit has its own backlog, which is also drained without it. */
   async rate(servers, rounds) {
     for (const perSecond of [25, 200]) {
@@ -101,7 +107,9 @@ const GROUPS: Record<string, (servers: Servers, rounds: number) => Promise<void>
         return { ...limited, percent: (100 * limited.rate) / perSecond, more: limited.requests - free.requests };
       });
       printRow(`share of a limit of ${perSecond} a second, 30 workers, %`, medians(results, 'percent'), { min: 95 });
-      const bursts = toPair((system) => Math.max(...(results.get(system)?.map(({ burst }) => burst) ?? [Number.NaN])));
+      const bursts = toFigures((system) =>
+        Math.max(...(results.get(system)?.map(({ burst }) => burst) ?? [Number.NaN])),
+      );
       printRow('the most starts in any second', bursts);
       printRow('requests per job', medians(results, 'requests'));
       printRow('requests per job more than without the limit', medians(results, 'more'), { max: 4 });
@@ -148,34 +156,41 @@ export async function jobs(rounds: number): Promise<void> {
   const groups = Object.entries(GROUPS).filter(([name]) => SELECTED.test(name));
   if (groups.length === 0) throw new Error(`RECIPES selects none of ${Object.keys(GROUPS).join(', ')}`);
   if (!(DRAIN_MS > 0)) throw new Error('DRAIN_SECONDS must be a positive number');
+  if (!(Number.isInteger(FLEET_WORKERS) && FLEET_WORKERS > 0)) throw new Error('WORKERS must be a positive integer');
   const noise = watchNoise();
   {
     await using ours = await MeasuredServer.start('ours');
     await using redis = await startPeer('Redis');
     const servers = new Map<SystemName, Server>([['ours', ours]]);
-    if (redis !== undefined) servers.set('BullMQ', { port: redis.port, requestCount: () => redisRequests(redis.port) });
+    if (redis !== undefined) {
+      const count = () => redisRequests(redis.port);
+      // Each request gets one reply, and there are no events.
+      servers.set('BullMQ', { port: redis.port, requestCount: count, sentCount: count });
+    }
     console.log(`Medians of ${rounds} rounds. Load average at the start: ${loadavg()[0]?.toFixed(1)}.\n`);
-    console.log(`| measure | ours | BullMQ | ours / BullMQ | goal | met |\n${'| --- '.repeat(6)}|`);
+    console.log(`| measure | ours | BullMQ | ours / BullMQ | goal | met | ours on Apache |\n${'| --- '.repeat(7)}|`);
     for (const [, group] of groups) await group(servers, rounds);
   }
   console.log(`\n${noise()}`);
 }
 
-/** The systems take turns, so that a noisy moment spoils a round of each. A round before these is a warm-up. */
+/** The systems take turns, so that a noisy moment spoils a round of each. Before these, each has a warm-up. */
 async function alternate<T>(
   servers: Servers,
   processes: Parameters<typeof Contestant.start>[2],
   rounds: number,
   round: (contestant: Contestant) => Promise<T>,
+  warmUp: (contestant: Contestant) => Promise<unknown> = round,
 ): Promise<ReadonlyMap<SystemName, readonly T[]>> {
   const contestants: Contestant[] = [];
   const results = new Map<SystemName, T[]>();
   try {
     for (const [system, server] of servers) contestants.push(await Contestant.start(system, server, processes));
-    for (let count = 0; count <= rounds; count++) {
+    for (const contestant of contestants) await warmUp(contestant);
+    for (let count = 1; count <= rounds; count++) {
       for (const contestant of count % 2 === 0 ? contestants : contestants.toReversed()) {
         const result = await round(contestant);
-        if (count > 0) results.set(contestant.name, [...(results.get(contestant.name) ?? []), result]);
+        results.set(contestant.name, [...(results.get(contestant.name) ?? []), result]);
       }
     }
     return results;
@@ -191,27 +206,32 @@ async function redisRequests(port: number): Promise<number> {
   return calls.reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
-const toPair = (of: (system: SystemName) => number): Pair => ({ ours: of('ours'), BullMQ: of('BullMQ') });
+const toFigures = (of: (system: SystemName) => number): Figures => ({
+  ours: of('ours'),
+  'on Apache': of('on Apache'),
+  BullMQ: of('BullMQ'),
+});
 
 const medians = <Figure extends string>(
   results: ReadonlyMap<SystemName, readonly Record<NoInfer<Figure>, number>[]>,
   figure: Figure,
-): Pair => toPair((system) => median((results.get(system) ?? []).map((round) => round[figure])));
+): Figures => toFigures((system) => median((results.get(system) ?? []).map((round) => round[figure])));
 
-const percentiles = (results: ReadonlyMap<SystemName, readonly number[][]>, share: number): Pair =>
-  toPair((system) => {
-    const waits = (results.get(system) ?? []).flat().sort((a, b) => a - b);
-    return waits[Math.ceil(share * waits.length) - 1] ?? Number.NaN;
+/** A percentile of the waits of all rounds. */
+const waits = (results: ReadonlyMap<SystemName, readonly Served[]>, share: number): Figures =>
+  toFigures((system) => {
+    const sorted = (results.get(system) ?? []).flatMap(({ waitsMs }) => waitsMs).sort((a, b) => a - b);
+    return sorted[Math.ceil(share * sorted.length) - 1] ?? Number.NaN;
   });
 
 /** Nothing that stays nothing has not grown. */
-const quotients = (above: Pair, below: Pair): Pair =>
-  toPair((system) => (above[system] === below[system] ? 1 : above[system] / below[system]));
+const quotients = (above: Figures, below: Figures): Figures =>
+  toFigures((system) => (above[system] === below[system] ? 1 : above[system] / below[system]));
 
 /** One bound: for our figure, or for its ratio to BullMQ's. */
 type Goal = Partial<Record<'min' | 'max' | 'ratioMin' | 'ratioMax', number>>;
 
-function printRow(title: string, { ours, BullMQ }: Pair, goal: Goal = {}): void {
+function printRow(title: string, { ours, BullMQ, 'on Apache': onApache }: Figures, goal: Goal = {}): void {
   const isRatio = 'ratioMin' in goal || 'ratioMax' in goal;
   const value = isRatio ? ours / BullMQ : ours;
   const [min, max] = [goal.min ?? goal.ratioMin, goal.max ?? goal.ratioMax];
@@ -219,7 +239,7 @@ function printRow(title: string, { ours, BullMQ }: Pair, goal: Goal = {}): void 
   const isMet = value >= (min ?? value) && value <= (max ?? value);
   const verdict = bound === '' || Number.isNaN(value) ? '' : isMet ? 'yes' : 'no';
   const cells = [title, text(ours), text(BullMQ), text(ours / BullMQ), isRatio ? `ratio ${bound}` : bound, verdict];
-  console.log(`| ${cells.join(' | ')} |`);
+  console.log(`| ${cells.join(' | ')} | ${text(onApache)} |`);
 }
 
 const text = (value: number): string =>

@@ -1,7 +1,7 @@
 /** What `rates.ts` and `locks.ts` compare: our recipes, `redlock` and `bullmq` on Redis, and the locks of `etcd3` on etcd. */
 import { CreateMode, connect, hasCode, nameOf } from 'zookeeper-client-ts';
 import { DistributedQueue, InterProcessMutex, lockManager, string } from 'zookeeper-recipes-ts';
-import { peer } from './clients.ts';
+import { peer } from './peer.ts';
 
 interface Held {
   release(): Promise<unknown>;

@@ -147,6 +147,11 @@ export class MeasuredServer implements AsyncDisposable {
     return Number(/Received: (\d+)/.exec((await ask(this.port, 'srvr')) ?? '')?.[1]);
   }
 
+  /** How many replies and watch events it has sent so far. */
+  async sentCount(): Promise<number> {
+    return Number(/Sent: (\d+)/.exec((await ask(this.port, 'srvr')) ?? '')?.[1]);
+  }
+
   /** Its latest zxid, which each write raises by one. */
   async writeCount(): Promise<number> {
     return Number(/Zxid: (0x[\da-f]+)/.exec((await ask(this.port, 'srvr')) ?? '')?.[1]);

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { recommended } from 'zookeeper-client-ts';
-import { peer } from '../clients.ts';
+import { peer } from '../peer.ts';
 import type { Placement, Remark, System, Work } from './system.ts';
 
 export const LOCK_MS = recommended.sessionTimeoutMs;

@@ -1,7 +1,7 @@
 /** The service of `stops.ts` and its producer, on our client and on Redis. */
 import { closeOnSignals, connect, type FrameworkOptions } from 'zookeeper-client-ts';
 import { JobQueue, LeaderLatch } from 'zookeeper-recipes-ts';
-import { peer } from '../clients.ts';
+import { peer } from '../peer.ts';
 import { type Class, LOCK_MS, LOCK_SETTINGS, type Redlock } from './on-redis.ts';
 import { CLIENT_OPTIONS } from './on-zookeeper.ts';
 import type { SystemName } from './system.ts';
