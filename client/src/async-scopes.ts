@@ -2,7 +2,7 @@
  * Values that follow async work, such as the locks that it holds and the span that it belongs to.
  *
  * What must always hold:
- * - A finished scope counts for nothing, also for work that outlives it.
+ * - A closed scope counts for nothing, also for work that outlives it.
  * - The storage is off while no scope is open. Before Node 24, it makes every promise of the process slower.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
@@ -18,8 +18,21 @@ export class AsyncScopes<Value> {
   #openCount = 0;
 
   /** Runs `work` in a scope, which ends when `work` has settled. */
-  async run<T>(value: Value, work: () => T | Promise<T>): Promise<T> {
-    const scope = { value, outer: this.#storage.getStore(), isOpen: true };
+  run<T>(value: Value, work: () => T | Promise<T>): Promise<T> {
+    return this.#open({ value, outer: this.#storage.getStore(), isOpen: false }, work);
+  }
+
+  /**
+   * One scope for runs that follow each other, which is closed in between. A timer or a socket of an earlier run belongs
+   * to the later ones too.
+   */
+  recurring(value: Value): <T>(work: () => T | Promise<T>) => Promise<T> {
+    const scope = { value, outer: this.#storage.getStore(), isOpen: false };
+    return (work) => this.#open(scope, work);
+  }
+
+  async #open<T>(scope: Scope<Value>, work: () => T | Promise<T>): Promise<T> {
+    scope.isOpen = true;
     this.#openCount++;
     try {
       return await this.#storage.run(scope, work);

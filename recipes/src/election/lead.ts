@@ -19,7 +19,7 @@ import { type Ownership, whenEnded } from '../ownership/ownership.ts';
 import type { PlainNameOption } from '../ownership/plain-contender.ts';
 import { pause } from '../waiting/pause.ts';
 import type { LeaderLatchStatus } from './leader-latch.ts';
-import { LeaderSelector, OWN_RECIPE } from './leader-selector.ts';
+import { LeaderSelector, OWN_RECIPE, UNSCOPED } from './leader-selector.ts';
 import { LEADERSHIPS, type Leaderships } from './leaderships.ts';
 import type { Participant } from './participant.ts';
 
@@ -83,6 +83,7 @@ export class LeaderHandle extends Listenable<ErrorEvents> implements AsyncDispos
     super();
     const listener = {
       [OWN_RECIPE]: 'lead',
+      [UNSCOPED]: true,
       takeLeadership: (_client: unknown, leadership: Ownership) => this.#lead(leadership),
     };
     this.#client = client;

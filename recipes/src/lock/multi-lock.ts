@@ -21,6 +21,7 @@ import { grantedInTime, type Held, type InterProcessLock, runAndRelease } from '
 import { tryForLock, waitForLock } from './lock-wait.ts';
 import { InterProcessMutex } from './mutex.ts';
 import { OwnershipGroup, releaseAll } from './ownership-group.ts';
+import { InterProcessSemaphoreV2 } from './semaphore.ts';
 
 export interface MultiLockOptions extends Pick<LockOptions, 'reentrant'> {
   /**
@@ -148,9 +149,13 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     { method, signal, earlier }: { method: Method; signal: AbortSignal; earlier: readonly Held[] },
   ): Promise<Held | undefined> {
     if (#locks in lock) return lock.#acquireAll(method, signal, earlier);
-    // Other locks take no `owner`, but may be built on one of ours.
-    if (!(lock instanceof FairLock)) return this.#runHolding(earlier, () => lock[method]({ signal }));
-    return lock[method]({ signal, owner: ownerAmong(earlier.flatMap(handlesOf), lock) });
+    const handles = earlier.flatMap(handlesOf);
+    if (lock instanceof FairLock) return lock[method]({ signal, owner: ownerAmong(handles, lock) });
+    // Other locks take no `owner`, but may be built on one of ours. Our semaphores re-enter only a lock at their own
+    // path, so as a rule they wait without an async context.
+    const isOurs = lock[method] === InterProcessSemaphoreV2.prototype[method];
+    const isAtItsPath = (held: Ownership) => scopesOf(held).some((grant) => grant.lock.path === lock.path);
+    return this.#runHolding(isOurs ? handles.filter(isAtItsPath) : handles, () => lock[method]({ signal }));
   }
 
   readonly #report = (error: unknown): void => this.#client.reportError(error, { recipe: 'InterProcessMultiLock' });

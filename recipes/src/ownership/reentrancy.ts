@@ -1,6 +1,9 @@
 /**
  * Who is calling? Java asks the thread, and this file asks the async context. Code inside a lock's `using`, and
  * everything that it calls, owns the lock. Code inside a recipe's callback must not wait for that callback to end.
+ *
+ * Open a scope only around the program's code, and never around a wait of ours. Before Node 24, an open scope makes
+ * every `await` of the process slower.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { AsyncScopes, lockScopes, outsideLocks, warnOfMistake } from 'zookeeper-client-ts/internal';
@@ -30,6 +33,12 @@ export const heldInScope = (isWanted: (lock: object) => boolean): Ownership | un
 /** Runs a program's callback for a recipe. It holds no lock, and {@link isCalledFrom} recognizes it. */
 export const runCallback = <T>(recipe: object, callback: () => T | Promise<T>): Promise<T> =>
   outsideLocks(() => callbackScopes.run(recipe, callback));
+
+/** {@link runCallback} for calls that follow each other. What one of them has started counts as part of the later ones. */
+export function recurringCallback(recipe: object): (callback: () => Promise<void>) => Promise<void> {
+  const run = callbackScopes.recurring(recipe);
+  return (callback) => outsideLocks(() => run(callback));
+}
 
 /** Whether a call comes from a callback of this recipe: then it must not wait for that callback to end. */
 export const isCalledFrom = (recipe: object): boolean => callbackScopes.find((each) => each === recipe) !== undefined;
