@@ -66,9 +66,7 @@ test("an operator's own limit takes precedence", () => {
   expect(flagsAfterCollectionAt(16)).toEqual(['--heap-growing-percent=400']);
 });
 
-const INLINING = ['=1000', '-small=60', '-cumulative=8000', '-absolute=10000'].map(
-  (end) => `--max-inlined-bytecode-size${end}`,
-);
+const INLINING = ['--max-inlined-bytecode-size-cumulative=1500'];
 
 test.each([
   [{ node: '20.20.0' }, ['--interrupt-budget=15000', ...INLINING], 32, 1],

@@ -4,13 +4,6 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 const MB = 1024 * 1024;
 
-const INLINED_BYTES = {
-  'max-inlined-bytecode-size': 1000,
-  'max-inlined-bytecode-size-small': 60,
-  'max-inlined-bytecode-size-cumulative': 8000,
-  'max-inlined-bytecode-size-absolute': 10_000,
-};
-
 /**
  * Adjusts V8 for a server. This affects the whole process, so only the command calls it. It sets only numbers that V8
  * reads anew for each decision.
@@ -26,8 +19,9 @@ export function tuneV8(
     flag('interrupt-budget', /interrupt.budget/)(15_000);
     shareSocketShapes();
   }
-  // A write passes through a hundred small functions. With V8's limits, a fifth of their time goes into the calls.
-  for (const [name, bytes] of Object.entries(INLINED_BYTES)) flag(name, /inlin/)(bytes);
+  // A write passes through a hundred small functions, so V8's limit of 920 bytes costs up to a tenth of the peak rate.
+  // A much higher limit doubles the compiler's work, which slows the first requests of a fresh server.
+  flag('max-inlined-bytecode-size-cumulative', /inlin/)(1_500);
   const setYoungFactor = flag('semi-space-growth-factor', /semi.space/);
   const setOldPercent = flag('heap-growing-percent', /heap.growing/);
   new PerformanceObserver(() => {
