@@ -147,9 +147,9 @@ export class MeasuredServer implements AsyncDisposable {
     return Number(/Received: (\d+)/.exec((await ask(this.port, 'srvr')) ?? '')?.[1]);
   }
 
-  /** How many replies and watch events it has sent so far. */
+  /** How many replies and watch events it has sent so far. Beside a busy fleet, the answer can take seconds. */
   async sentCount(): Promise<number> {
-    return Number(/Sent: (\d+)/.exec((await ask(this.port, 'srvr')) ?? '')?.[1]);
+    return Number(/Sent: (\d+)/.exec((await ask(this.port, 'srvr', 30_000)) ?? '')?.[1]);
   }
 
   /** Its latest zxid, which each write raises by one. */
@@ -221,11 +221,11 @@ export async function freePort(): Promise<number> {
 }
 
 /** The answer to a four-letter word, or undefined if nobody listens. */
-export function ask(port: number, word: string): Promise<string | undefined> {
+export function ask(port: number, word: string, timeoutMs = 1000): Promise<string | undefined> {
   return new Promise((resolve) => {
     const socket = connect({ host: '127.0.0.1', port });
     let answer = '';
-    socket.setTimeout(1000, () => socket.destroy(new Error('no answer')));
+    socket.setTimeout(timeoutMs, () => socket.destroy(new Error('no answer')));
     socket.on('connect', () => socket.write(word));
     socket.on('data', (bytes) => (answer += bytes.toString()));
     socket.on('error', () => resolve(undefined));
