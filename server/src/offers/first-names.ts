@@ -3,8 +3,8 @@ import type { Grandchildren } from '../tree/grandchildren.ts';
 import { keyOf, NO_LIMIT, SortedKeys } from './keys.ts';
 
 /** A share of all names is kept, so that a longer backlog needs no more steps of a walk for each name. */
-const KEPT = { min: 1_024, share: 1 / 32, max: 65_536 };
-/** One slice of a walk takes about a millisecond. It counts the characters of the paths, and some more for each step. */
+const KEPT = { min: 1_024, share: 1 / 16, max: 65_536 };
+/** One slice of a walk takes a few milliseconds. It counts the characters of the paths, and some more for each step. */
 const SLICE = { characters: 256 * 1024, perStep: 32 };
 
 /**
@@ -62,11 +62,14 @@ export class FirstNames {
   walk(): void {
     const walk = this.#walk ?? this.#begin();
     const found: string[] = [];
+    const start = this.#path.length + 1;
     for (let left = SLICE.characters; left > 0 && walk?.isOver === false; left -= SLICE.perStep) {
       const path = walk.step();
       if (path === undefined) continue;
       left -= path.length;
-      const key = keyOf(path, this.#path.length + 1);
+      // Most names come too late, and need no key.
+      if (path.slice(path.indexOf('/', start) + 1) > this.#limit) continue;
+      const key = keyOf(path, start);
       if (key < this.#limit && !this.#keys.has(key) && !this.#offered.has(key)) found.push(key);
     }
     this.#keys.addAll(found);

@@ -47,8 +47,16 @@ export class SortedKeys {
 
   /** For keys that it lacks. */
   addAll(keys: readonly string[]): void {
-    if (keys.length > 0) this.#lastFirst = this.#lastFirst.concat(keys).sort((a, b) => (a < b ? 1 : -1));
-    for (const key of keys) this.bytes += bytesOf(key);
+    const all = this.#lastFirst;
+    const placed = keys.toSorted().map((key) => ({ key, place: this.#placeOf(key) }));
+    let [from, to] = [all.length, all.length + keys.length];
+    for (const key of keys) all.push(key);
+    // Sorting all would read each key, which costs far more than moving it.
+    for (const { key, place } of placed) {
+      while (from > place) all[--to] = all[--from] as string;
+      all[--to] = key;
+      this.bytes += bytesOf(key);
+    }
   }
 
   delete(key: string): void {

@@ -601,7 +601,7 @@ export class DataTree {
     this.#columns.pathBytes(node, this.#path.range);
     const path = this.#path.scan();
     if (this.#images.length > 0) this.#notifyImages(node);
-    if (this.#walks.size > 0) for (const walk of this.#walks) walk.beforeRemoval(node);
+    if (this.#walks.size > 0) for (const walk of this.#walks) walk.passOver(node);
     this.#digest.removed(node);
     this.#forgetContents(node);
     this.#approximateBytes -= path.units;

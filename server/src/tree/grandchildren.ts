@@ -1,11 +1,16 @@
 import { ROOT, type Znode, type ZnodeColumns } from './znode.ts';
 
+/** So many folders take turns. Where they were filled in turn, the walk then reads the memory in its order. */
+const OPEN_FOLDERS_MAX = 1_024;
+
 /** A walk over the grandchildren of a znode, which may pause. It meets each one that exists from its start to its end. */
 export class Grandchildren {
   readonly #columns: ZnodeColumns;
-  /** Those that come next. The root stands for none. */
+  /** The next one to open. The root stands for none. */
   #folder: Znode;
-  #child = ROOT;
+  /** The next child of each open folder. */
+  readonly #children = new Set<Znode>();
+  readonly #turns: Iterator<Znode> = this.#children.values();
 
   constructor(columns: ZnodeColumns, top: Znode) {
     this.#columns = columns;
@@ -13,24 +18,25 @@ export class Grandchildren {
   }
 
   get isOver(): boolean {
-    return this.#child === ROOT && this.#folder === ROOT;
+    return this.#children.size === 0 && this.#folder === ROOT;
   }
 
-  /** The next path. Undefined for a step that only enters a folder. Not for a walk that is over. */
+  /** The next path. Undefined for a step that only opens a folder. Not for a walk that is over. */
   step(): string | undefined {
-    const columns = this.#columns;
-    const child = this.#child;
-    if (child !== ROOT) {
-      this.#child = columns.nextSiblingOf(child);
-      return columns.pathOf(child);
-    }
-    this.#child = columns.firstChildOf(this.#folder);
-    this.#folder = columns.nextSiblingOf(this.#folder);
-    return undefined;
+    const isOpening = this.#folder !== ROOT && this.#children.size < OPEN_FOLDERS_MAX;
+    const node: Znode = isOpening ? this.#folder : this.#turns.next().value;
+    if (isOpening) this.#add(this.#columns.firstChildOf(node));
+    this.passOver(node);
+    return isOpening ? undefined : this.#columns.pathOf(node);
   }
 
-  beforeRemoval(node: Znode): void {
-    if (node === this.#child) this.#child = this.#columns.nextSiblingOf(node);
+  /** Call it before any znode is removed. */
+  passOver(node: Znode): void {
+    if (this.#children.delete(node)) this.#add(this.#columns.nextSiblingOf(node));
     else if (node === this.#folder) this.#folder = this.#columns.nextSiblingOf(node);
+  }
+
+  #add(child: Znode): void {
+    if (child !== ROOT) this.#children.add(child);
   }
 }
