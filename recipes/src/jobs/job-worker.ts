@@ -18,7 +18,6 @@ import { WorkerQuota } from './quota/worker-quota.ts';
 import type { JobStore } from './store/job-store.ts';
 import type { Keep } from './store/keep.ts';
 import { JobLayout } from './store/layout.ts';
-import { PartitionAssignment } from './worker/assignment/partition-assignment.ts';
 import { Roster } from './worker/assignment/roster.ts';
 import { Claimer } from './worker/claim/claimer.ts';
 import { SetAside } from './worker/claim/set-aside.ts';
@@ -26,6 +25,7 @@ import { Lanes } from './worker/lanes.ts';
 import { Rate } from './worker/limits/rate.ts';
 import { Slots } from './worker/limits/slots.ts';
 import { Membership } from './worker/membership.ts';
+import { Changeover } from './worker/offers/changeover.ts';
 import type { RunningJob } from './worker/running-job.ts';
 
 export interface WorkerOptions<T> {
@@ -42,7 +42,7 @@ interface Parts<T, Result> {
   readonly membership: Membership;
   readonly lanes: Lanes;
   readonly roster: Roster;
-  readonly assignment: PartitionAssignment;
+  readonly tickets: Changeover;
   readonly aside: SetAside;
   readonly rate: Rate;
   readonly slots: Slots;
@@ -63,7 +63,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
   /** Set on the queue's path while there is no queue. */
   readonly #absence: OneShotWatches;
   /** What claiming needs done in the background. */
-  readonly #tasks: TaskRunner<'assignment' | 'aside' | 'rate' | 'slots'>;
+  readonly #tasks: TaskRunner<'tickets' | 'aside' | 'rate' | 'slots'>;
   #parts: Parts<T, Result> | undefined;
   #hasJoined = false;
   /** The server has refused what every claim needs. */
@@ -86,8 +86,12 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     return this.#hasJoined || this.#absence.has(this.#store.path) ? undefined : this.#join();
   }
 
-  takeNext(place: Place): Promise<Take<RunningJob<T, Result>>> | Next<never> {
-    return this.#parts?.claimer.next(place) ?? SLEEP;
+  takeNext(place: Place, room: number): Promise<Take<RunningJob<T, Result>>> | Next<never> {
+    return this.#parts?.claimer.next(place, room) ?? SLEEP;
+  }
+
+  onStop(): void {
+    this.#parts?.tickets.rest();
   }
 
   async close(): Promise<void> {
@@ -146,34 +150,33 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     const membership = new Membership(client, sessionId, layout, this.#break);
     const lanes = new Lanes(client, membership, this.#options.concurrency, { mend });
     const { time } = lanes.first.commits;
-    const onStepDue = this.#tasks.wakerOf('assignment');
+    const onStepDue = this.#tasks.wakerOf('tickets');
     const roster = new Roster(client, layout, membership.name, onStepDue);
     const { signal } = this.#closing;
     const scope = { ...this.#options, client, layout, roster, time, room: Room.of(store), signal, mend, wake };
-    const assignment = new PartitionAssignment({ ...scope, onTicket: wake, onStepDue });
     const parts = {
       membership,
       lanes,
-      // The step lists what is outdated, and then offers the tickets.
       aside: new SetAside(client, layout, this.#tasks.wakerOf('aside'), onStepDue),
       rate: new Rate(scope, this.#tasks.wakerOf('rate')),
       slots: new Slots(scope, this.#tasks.wakerOf('slots')),
       quota: new WorkerQuota({ ...scope, report: store.report, onShed: (): void => maintenance.hurryRepair() }),
     };
+    const tickets = new Changeover({ ...scope, aside: parts.aside, onTicket: wake, onStepDue });
     const onDamage = (): void => maintenance.hurryRepair('a ticket had no job');
-    const claimer = new Claimer<T, Result>({ ...scope, ...parts, sessionId, tickets: assignment, onStepDue, onDamage });
+    const claimer = new Claimer<T, Result>({ ...scope, ...parts, sessionId, tickets, onStepDue, onDamage });
     const cancel = (claimPath: string) => claimer.cancel(claimPath);
-    const maintenance = new Maintenance({ ...scope, outages: this.#outages, standby: assignment, cancel });
-    return { ...parts, layout, roster, assignment, claimer, maintenance };
+    const maintenance = new Maintenance({ ...scope, outages: this.#outages, standby: tickets, cancel });
+    return { ...parts, layout, roster, tickets, claimer, maintenance };
   }
 
   #startTasks(parts: Parts<T, Result>): void {
-    const { roster, assignment, aside, rate, slots, maintenance } = parts;
+    const { roster, tickets, aside, rate, slots, maintenance } = parts;
     const close = () => {
       roster.close();
-      assignment.close();
+      tickets.close();
     };
-    this.#tasks.start({ assignment: { step: () => this.#followQueue(parts), close } }, (error) => {
+    this.#tasks.start({ tickets: { step: () => this.#followQueue(parts), close } }, (error) => {
       // Somebody has deleted the folder of workers, or the settings.
       if (hasCode(error, 'NO_NODE')) return this.#break();
       this.#failure = { error };
@@ -185,12 +188,12 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
     maintenance.start(report);
   }
 
-  async #followQueue({ roster, assignment, maintenance }: Parts<T, Result>): Promise<Next<never>> {
+  async #followQueue({ roster, tickets, maintenance }: Parts<T, Result>): Promise<Next<never>> {
     if (roster.isOutdated) {
       await roster.refresh(this.#store.report);
       maintenance.onRosterChange();
     }
-    if (roster.rank >= 0) return await assignment.step();
+    if (roster.rank >= 0) return await tickets.step();
     this.#break();
     return SLEEP;
   }

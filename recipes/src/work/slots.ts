@@ -82,6 +82,13 @@ export class Slots<Item> {
     return this.#isFilling;
   }
 
+  /** How many items fit, if {@link hasRoom} is true. */
+  roomFor(callers: number): number {
+    const { prefetch, takesOnDemand } = this.#limits;
+    const free = prefetch - this.#all.size + this.#settling;
+    return takesOnDemand ? Math.min(free, callers - this.#line.length) : free;
+  }
+
   /** Adds a slot, changes its state, or removes it. */
   set(slot: Slot<Item>, state: SlotState<Item>): void {
     const before = slot.state;

@@ -20,10 +20,13 @@ export interface Supply<Message> {
   /**
    * Starts taking the next item, or says how to wait. It is called repeatedly in one turn while there is room, so those
    * takes can share their requests. Items are handed out in the order of these calls.
+   * @param room how many items the consumer would take now
    */
-  takeNext(place: Place): Promise<Take<Message>> | Next<never>;
+  takeNext(place: Place, room: number): Promise<Take<Message>> | Next<never>;
   /** The consumer has no more room for now. */
   onFull?(): void;
+  /** The consumer has stopped taking. In a drain it may go on later. */
+  onStop?(): void;
   /** When set, the consumer treats this supply as that of a lost session, and opens another. Call `wake` after setting it. */
   readonly isBroken?: boolean;
   /**

@@ -20,11 +20,17 @@ const OFTEN = { interval: 10 };
 const HARMLESS = /^(planned|CONNECTION_LOSS|SESSION_EXPIRED|SESSION_FAILED|OWNERSHIP_LOST|OPERATION_TIMEOUT)$/;
 
 it.for([
-  ['released', 'current'],
-  ['current', 'released'],
-])('%s makes the queue, %s joins: under kills, each job is completed once and in order', async (both, { skip }) => {
+  { both: ['released', 'current'], hasOffers: false },
+  { both: ['current', 'released'], hasOffers: false },
+  { both: ['current', 'released'], hasOffers: true },
+])('the first makes the queue: under kills, each job is completed once and in order: %j', async (row, { skip }) => {
+  const { both, hasOffers } = row;
   skip(!('JobQueue' in versions.released), `${inject('commit')} did not have it yet`);
-  const server = await TestingServer.start({ tickTimeMs: 500, maxSessionTimeoutMs: 60_000 });
+  const server = await TestingServer.start({
+    tickTimeMs: 500,
+    maxSessionTimeoutMs: 60_000,
+    ...(!hasOffers && { offersBytesMax: 0 }),
+  });
   onTestFinished(() => server.close());
   await using client = await connect(server.connectString, { sessionTimeoutMs: 60_000 });
   await client.create(LOG);
@@ -33,7 +39,7 @@ it.for([
   const completed = async () => (await client.checkExists(LOG)).numChildren;
   const goOn = async () => expect.poll(completed, OFTEN).toBeGreaterThan((await completed()) + 30);
 
-  // The first three workers keep the house, so both versions do. From five on, the current ones doze.
+  // The first three workers keep the house, so both versions do. From five on, the current ones doze without offers.
   for (const [index, version] of [...both, ...both, 'current', 'current'].entries()) {
     await crew.start('worker', version);
     await expect.poll(members, OFTEN).toHaveLength(index + 1);
@@ -45,9 +51,10 @@ it.for([
   if (hasLimits) await new JobQueue(client, PATH).configure(LIMITS);
 
   for (const version of both) {
-    let lookout: GuardedProcess | undefined;
-    await expect.poll(async () => (lookout = await findLookout(client, crew.living('worker'))), OFTEN).toBeDefined();
-    await crew.replace(lookout, 'SIGKILL');
+    let victim: GuardedProcess | undefined = crew.living('worker', version).at(-1);
+    if (!hasOffers)
+      await expect.poll(async () => (victim = await findLookout(client, crew.living('worker'))), OFTEN).toBeDefined();
+    await crew.replace(victim, 'SIGKILL');
     await crew.replace(crew.living('worker', version)[0], 'SIGURG');
     await crew.replace(crew.living('producer', version)[0], 'SIGKILL');
     await expect.poll(members, OFTEN).toHaveLength(6);

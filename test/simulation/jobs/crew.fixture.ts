@@ -8,14 +8,16 @@ export interface CrewOptions {
   /** Their number, or the concurrency of each. */
   readonly workers: number | readonly number[];
   readonly partitions?: number;
+  /** Whether the server makes offers. Default: unless SIM_OFFERS is off. */
+  readonly hasOffers?: boolean;
   readonly servers?: ZookeeperCompatibility;
 }
 
-const [EVENT_XID, PING_XID] = [-1, -2];
+export const [EVENT_XID, PING_XID] = [-1, -2];
 
 /** A job's data is its name, a space, and how many ms it takes. The queue is empty, and the workers are idle. */
-export async function withCrew({ workers, partitions = 256, servers = 'LATEST' }: CrewOptions) {
-  const world = await withJobs({ partitions });
+export async function withCrew({ workers, partitions = 256, servers = 'LATEST', hasOffers }: CrewOptions) {
+  const world = await withJobs({ partitions }, { hasOffers });
   const { run, jobs, sleep } = world;
   const traffic = { events: 0, requests: 0 };
   const onFrame = (xid: number) => {
@@ -84,7 +86,7 @@ export async function withCrew({ workers, partitions = 256, servers = 'LATEST' }
 }
 
 /** Reports the xid of each frame from the server. */
-function countingFrames(ports: Ports, onFrame: (xid: number) => void): Ports {
+export function countingFrames(ports: Ports, onFrame: (xid: number) => void): Ports {
   const connect: Ports['transport']['connect'] = (address, handler) => {
     let rest = Buffer.alloc(0);
     return ports.transport.connect(address, {

@@ -1,14 +1,17 @@
 /**
- * A job queue among producers and workers that are frozen, killed and cut off, over a server that restarts. SIM_SEEDS and
+ * A job queue among producers and workers that are frozen, killed and cut off, over servers that restart. SIM_SEEDS and
  * SIM_SEED: see `seeds.fixture.ts`.
  */
+
 import { it } from 'vitest';
 import { hasCode, isRetryable } from 'zookeeper-client-ts';
 import { type Job, type JobOptions, JobQueue, UnrecoverableError } from 'zookeeper-recipes-ts';
 import type { Wait } from '../../support/simulator/harm/harm.ts';
+import { FORCED_OFFERS } from '../../support/simulator/offers.fixture.ts';
 import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, isDead, RecipeWorld } from '../recipe-faults/recipe-world.fixture.ts';
+import { jobLife } from './hardship/job-life.fixture.ts';
 import { followUpOf, JobChecker, LOG, QUEUE, type Task } from './job-checker.fixture.ts';
 
 const file = 'test/simulation/jobs/faults.test.ts';
@@ -35,7 +38,7 @@ class Service {
 
   constructor(life: Life) {
     this.#seed = life.seed;
-    this.run = new RecipeWorld({ ...life, actors: 5, workMs: 10_000, hasOldClients: life.seed % 4 === 0 });
+    this.run = new RecipeWorld({ ...jobLife(life), actors: 5, workMs: 10_000 });
     this.checker = new JobChecker(this.run);
     this.#wait = this.run.awaits('the start of a job', () => !this.checker.isDrained, DELAY_MS_MAX);
     // The first actor never dies, so it works.
@@ -185,7 +188,14 @@ it(
   async () => {
     const covers = [
       ...FAULTS,
-      ...['frozen while holding', 'signal fired', 'outcome unknown', 'old age'],
+      ...[
+        'frozen while holding',
+        'signal fired',
+        'outcome unknown',
+        'old age',
+        'election',
+        ...(FORCED_OFFERS === 'off' ? [] : ['changeover']),
+      ],
       ...['added', 'ignored', 'replaced', 'replaced while running', 'remove', 'retry', 'promote'],
       ...['completed', 'completed before others of its key', 'failed', 'gone', 'crashed too often'],
     ];

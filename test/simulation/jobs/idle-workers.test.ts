@@ -1,10 +1,12 @@
-/** What idle workers cost, and that a job still finds one. */
+/** What idle workers cost on a server without offers, and that a job still finds one. */
 // @module-tag long
 import { expect, it } from 'vitest';
-import { type CrewOptions, withCrew } from './crew.fixture.ts';
+import { type CrewOptions, withCrew as withAnyCrew } from './crew.fixture.ts';
 import { newJobs } from './jobs.fixture.ts';
 
 const OLD = { servers: 'ZOOKEEPER_3_5', partitions: 32 } as const;
+
+const withCrew = (options: CrewOptions) => withAnyCrew({ ...options, hasOffers: false });
 
 /** Enough jobs have gone by that the workers doze. */
 async function withDozers(options: CrewOptions) {

@@ -6,7 +6,8 @@ import { withCrew } from './crew.fixture.ts';
 const LONG = { tags: ['long'] };
 
 async function drain(limits: JobLimits, count: number, jobMs = 0) {
-  const { run, jobs, starts, trafficOf } = await withCrew({ workers: 30 });
+  // Workers under these limits get no offers. The free ones must not either, or that would count as the limit's cost.
+  const { run, jobs, starts, trafficOf } = await withCrew({ workers: 30, hasOffers: false });
   await run.perform(() => jobs.configure(limits));
   await run.perform(() => jobs.pause());
   await run.perform(() => jobs.addBulk(Array.from({ length: count }, () => ({ data: `job ${jobMs}` }))));

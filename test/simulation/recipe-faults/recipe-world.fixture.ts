@@ -1,8 +1,8 @@
 /**
  * Programs with recipes in a simulated world: the shipped recipes, client and server, on machines that are frozen, killed and cut
  * off, while messages get lost, and the server loses its power. Everything is drawn from the seed, also which kinds of faults
- * there are at all: some situations come only where others don't (swarm testing). Under the policy `proven` there are three
- * servers, which are also cut off from each other.
+ * there are at all: some situations come only where others don't (swarm testing). Three
+ * servers are also cut off from each other.
  *
  * What is checked after every event of the world, whoever runs it:
  * - R-CONN: the server ends no session that its client still believes in, and the states of each client follow from each other.
@@ -11,6 +11,7 @@
  *
  * And in the end, when the faults are over: everybody still alive gets done, and is connected.
  */
+
 import { CuratorFramework, ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import type { SessionId, Zxid } from 'zookeeper-protocol-ts';
 import type { Server } from 'zookeeper-server-ts';
@@ -21,6 +22,7 @@ import { AnswerTap } from '../../support/simulator/harm/answer-tap.ts';
 import { Harm, type Wait } from '../../support/simulator/harm/harm.ts';
 import type { Party } from '../../support/simulator/harm/party.ts';
 import { FAULT_KINDS, FaultyTransport, type MessageFault } from '../../support/simulator/message-faults.ts';
+import { FORCED_OFFERS, type Offers } from '../../support/simulator/offers.fixture.ts';
 import { ageZnodes, COUNTER_MAX, type OldAge } from '../../support/simulator/old-age.ts';
 import type { Life } from '../../support/simulator/policies.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
@@ -62,6 +64,10 @@ export const BEFORE_ANY = [COUNTER_MAX] as const;
 
 export interface RecipeWorldOptions extends Life {
   readonly actors: number;
+  /** Default: one, or three under the policy `proven`. */
+  readonly servers?: 1 | 3;
+  /** Default: on, unless SIM_OFFERS says otherwise. Never under the policy `proven`. */
+  readonly offers?: Offers;
   /** Nothing goes wrong, but for the strike. Default: faults, drawn from the seed. */
   readonly isCalm?: boolean;
   readonly strike?: Strike | undefined;
@@ -196,6 +202,7 @@ export class RecipeWorld {
   readonly #draws: Draws;
   readonly #faults: Faults;
   readonly #workMs: number;
+  readonly #offers: Offers;
   readonly #checks: (() => void)[] = [];
   readonly #liveSessions = new Set<SessionId>();
   readonly #ownerOf = new Map<SessionId, Actor>();
@@ -220,16 +227,18 @@ export class RecipeWorld {
     this.#strike = strike;
     this.#hasFaults = !isCalm || strike !== undefined;
     const drawn = (name: string): boolean => !isCalm && new Draws(seed, `fault/${name}`).chance(0.5, 0);
+    const serverCount = policy === 'proven' ? 3 : (options.servers ?? 1);
+    this.#offers = policy === 'proven' ? 'off' : (options.offers ?? FORCED_OFFERS ?? 'on');
     this.#faults = {
       freezes: drawn('freezes'),
       freezesOfHolders: drawn('freezes of holders'),
       partitions: drawn('partitions'),
       messages: drawn('messages'),
       restarts: drawn('restarts'),
-      cutServers: policy === 'proven' && drawn('cut servers'),
+      cutServers: serverCount > 1 && drawn('cut servers'),
       deaths: drawn('deaths'),
     };
-    this.#servers = new Servers(this.world, policy === 'proven' ? 3 : 1);
+    this.#servers = new Servers(this.world, serverCount, this.#offers);
     this.#sessionTimeoutMs = options.sessionTimeoutMs ?? this.#draws.between(SESSION_TIMEOUTS_MS, 1);
     this.harm = new Harm(this.world, (what) => this.mark(what));
     this.#newActor = (index) => {
@@ -249,7 +258,7 @@ export class RecipeWorld {
     const { versionEnds = [COUNTER_MAX, -1] } = options;
     const versionEnd = versionEnds[(seed % 5) % versionEnds.length];
     // Only one server's tree can be aged.
-    if (seed % 5 >= 3 && !isCalm && policy !== 'proven' && versionEnd !== undefined)
+    if (seed % 5 >= 3 && !isCalm && serverCount === 1 && versionEnd !== undefined)
       this.#age({ versionEnd, stepsMax: AGE_STEPS_MAX });
   }
 
@@ -404,6 +413,7 @@ export class RecipeWorld {
     });
     if (failed()) this.violation(failures.join('\n'));
     await this.#quiet();
+    if (this.#servers.hadElection) this.mark('election');
   }
 
   /** Freezes somebody who holds something, in those runs that have such faults. */
@@ -606,6 +616,7 @@ export class RecipeWorld {
   restartServer(ms: number, isPowerLoss: boolean): void {
     if (!this.#servers.restart(ms, isPowerLoss)) return;
     this.mark(isPowerLoss ? 'power lost' : 'server killed');
+    if (this.#offers === 'changing') this.mark('changeover');
     this.#disturbances++;
   }
 

@@ -1,8 +1,10 @@
 /** The servers of a recipe's world: one, or an ensemble of three. */
+
 import type { Server } from 'zookeeper-server-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { startServer } from '../../../simulator/src/machine/start-server.ts';
+import { type Offers, settingsForOffers } from '../../support/simulator/offers.fixture.ts';
 import type { World } from '../../support/simulator/world.ts';
 
 const TICK_MS = 500;
@@ -15,6 +17,7 @@ interface Member {
   readonly process: Process;
   readonly server: Server;
   readonly startedAt: number;
+  readonly hasOffers: boolean;
   hadNoPower: boolean;
   /** As of so many events of its process. */
   isServing?: boolean;
@@ -24,6 +27,7 @@ interface Member {
 export class Servers {
   readonly names: readonly string[];
   readonly #world: World;
+  readonly #offers: Offers;
   readonly #random: SeededRandom;
   readonly #zooCfg = [`tickTime=${TICK_MS}`, 'minSessionTimeout=1000', 'snapCount=100000', 'enforceQuota=true'];
   readonly #members = new Map<string, Member>();
@@ -32,7 +36,8 @@ export class Servers {
   #areAllServing = true;
   #isCut = false;
 
-  constructor(world: World, count: 1 | 3) {
+  constructor(world: World, count: 1 | 3, offers: Offers) {
+    this.#offers = offers;
     this.#world = world;
     this.#random = new SeededRandom(world.seed, 'servers');
     this.names = Array.from({ length: count }, (_, index) => `s${index + 1}`);
@@ -46,6 +51,11 @@ export class Servers {
   /** The only server, or the latest leader. No client has seen more than its tree. */
   get latest(): Pick<Member, 'process' | 'server'> {
     return this.#latest;
+  }
+
+  /** Whether a leader has followed the first. */
+  get hadElection(): boolean {
+    return this.#epoch > 1;
   }
 
   /** They have had the time to read what they had written. */
@@ -126,10 +136,14 @@ export class Servers {
   #start(name: string): Member {
     const process = this.#world.spawn(name);
     const myid = this.names.length === 1 ? 0 : this.names.indexOf(name) + 1;
-    const server = startServer(process, { myid, zooCfg: this.#zooCfg });
+    // Two of three members have them at first, and each start changes that.
+    const hadOffers = this.#members.get(name)?.hasOffers ?? (this.#world.seed + myid) % 3 === 0;
+    const hasOffers = this.#offers === 'changing' ? !hadOffers : this.#offers === 'on';
+    const server = startServer(process, { myid, zooCfg: [...this.#zooCfg, ...settingsForOffers(hasOffers)] });
     const member = {
       process,
       server,
+      hasOffers,
       startedAt: this.#world.nowMs,
       hadNoPower: this.#members.get(name)?.hadNoPower ?? false,
     };

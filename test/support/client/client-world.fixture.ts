@@ -6,6 +6,7 @@
  * - the server ends no session that the client still believes in (R-CONN: LOST comes no later than the server's own expiry);
  * - every connection state follows from the one before it, and another session never comes without LOST (CURATOR-367).
  */
+
 import {
   type Clock,
   type ConnectionState,
@@ -21,6 +22,7 @@ import type { Process } from '../../../simulator/src/machine/process.ts';
 import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { ClientSurroundings } from '../simulator/client-surroundings.ts';
 import { FaultyTransport, type MessageFault } from '../simulator/message-faults.ts';
+import { settingsForOffers } from '../simulator/offers.fixture.ts';
 import { World } from '../simulator/world.ts';
 import { ConnectionOrder } from './connection-order.fixture.ts';
 
@@ -86,6 +88,8 @@ export interface ClientWorldOptions {
   readonly retry: RetryPolicy;
   readonly faults?: readonly MessageFault[] | undefined;
   readonly logger?: Logger | undefined;
+  /** Whether the server makes offers. Default: unless SIM_OFFERS is off. */
+  readonly hasOffers?: boolean | undefined;
   /** Names, addresses and an old server in the way, drawn from the seed. */
   readonly hasSurroundings?: boolean | undefined;
   readonly zookeeperCompatibility?: ZookeeperCompatibility | undefined;
@@ -111,6 +115,7 @@ export class ClientWorld {
 
   constructor({
     seed = 1,
+    hasOffers,
     retry,
     faults,
     logger,
@@ -120,7 +125,9 @@ export class ClientWorld {
     // It is the faults that cut messages here.
     this.world = new World({ seed, network: { chop: 'whole' } });
     const serverProcess = this.world.spawn('s1');
-    this.server = startServer(serverProcess, { zooCfg: [`tickTime=${TICK_MS}`, 'enforceQuota=true'] });
+    this.server = startServer(serverProcess, {
+      zooCfg: [`tickTime=${TICK_MS}`, 'enforceQuota=true', ...settingsForOffers(hasOffers)],
+    });
     this.#process = this.world.spawn('c1', { usesPromises: true });
     this.#otherProcess = this.world.spawn('c2', { usesPromises: true });
     this.#clock = new CountedClock(this.#process.clock);

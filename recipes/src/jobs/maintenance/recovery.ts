@@ -43,7 +43,9 @@ export class Recovery {
     const reader = new Reader(client);
     // In this order: a worker's znode exists before its first claim.
     const claims = await new Locator(reader, layout).claims();
-    const alive = new Set(await reader.children(layout.workers));
+    let alive = new Set(workers);
+    if ([...claims.values()].some(({ worker }) => !alive.has(worker)))
+      alive = new Set(await reader.children(layout.workers));
     await Promise.all([...claims.values()].filter(({ worker }) => !alive.has(worker)).map(this.#recover));
     this.#checked = workers;
     this.#turnAt = undefined;

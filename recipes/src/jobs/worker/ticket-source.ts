@@ -10,8 +10,11 @@ import type { Next } from '../../waiting/recipe-loop.ts';
 export interface TicketSource {
   /** About how many jobs wait in the whole queue, if one ticket is picked. */
   readonly backlog: number;
-  /** The ticket to try, or how to wait for one. The source wakes the worker when it may have one. */
-  next(): Picked | Next<never>;
+  /**
+   * The ticket to try, or how to wait for one. The source wakes the worker when it may have one.
+   * @param room how many jobs the worker could start now
+   */
+  next(room: number): Picked | Next<never>;
   /** Takes a ticket back, because a limit of the queue does not let it be tried now. */
   holdBack(picked: Picked): void;
 }

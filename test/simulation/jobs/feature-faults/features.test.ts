@@ -3,17 +3,19 @@
  * killed and cut off, over a server that restarts. Each checker in this folder lists its checks at the top. J-LEAK: when
  * the faults are over, the queue drains long before a parked job would come back by itself, and leaves no seat or message.
  */
+
 import { it } from 'vitest';
 import { type Life, runLives } from '../../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../../support/simulator/seeds.fixture.ts';
 import { FAULTS, RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
+import { jobLife } from '../hardship/job-life.fixture.ts';
 import { Programs, WORKERS } from './programs.fixture.ts';
 
 const file = 'test/simulation/jobs/feature-faults/features.test.ts';
 const SEEDS = 40;
 
 async function runFeatures(life: Life): Promise<Marks> {
-  const run = new RecipeWorld({ ...life, actors: WORKERS + 2, workMs: 10_000, hasOldClients: life.seed % 4 === 0 });
+  const run = new RecipeWorld({ ...jobLife(life), actors: WORKERS + 2, workMs: 10_000 });
   const programs = new Programs(run);
   try {
     await programs.service.play((actor) => programs.play(actor));

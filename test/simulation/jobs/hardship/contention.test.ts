@@ -1,10 +1,12 @@
 /** Quick producers replace, remove and add a few ids all the time, beside slow workers and a slow producer. */
+
 import { it } from 'vitest';
 import { Draws } from '../../../../simulator/src/machine/random.ts';
 import { type Life, runLives } from '../../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import { QUEUE } from '../job-checker.fixture.ts';
+import { jobLife } from './job-life.fixture.ts';
 import { JobService, type Queue } from './job-service.fixture.ts';
 
 const file = 'test/simulation/jobs/hardship/contention.test.ts';
@@ -22,7 +24,7 @@ class Contention {
 
   constructor(life: Life) {
     const draws = new Draws(life.seed, 'contention');
-    this.run = new RecipeWorld({ ...life, actors: ROLES.length, workMs: 7_000, hasOldClients: life.seed % 4 === 0 });
+    this.run = new RecipeWorld({ ...jobLife(life), actors: ROLES.length, workMs: 7_000 });
     this.service = new JobService(this.run);
     this.#hot = Array.from({ length: draws.between([1, 2], 0) }, (_, n) => ({
       id: `hot${n}`,

@@ -2,6 +2,7 @@
  * Some jobs kill their process, which serves one queue or two, and is started again. The server is away for longer than a
  * session lasts. J-BLAME: a job fails for crashes only if it was last alone in its process, and the server was no cause.
  */
+
 import { it } from 'vitest';
 import type { Job } from 'zookeeper-recipes-ts';
 import { Draws } from '../../../../simulator/src/machine/random.ts';
@@ -9,6 +10,7 @@ import { type Life, runLives } from '../../../support/simulator/policies.fixture
 import { type Marks, seeded } from '../../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, isDead, RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import type { Task } from '../job-checker.fixture.ts';
+import { jobLife } from './job-life.fixture.ts';
 import { JobService, pauseOrAbort, type Queue } from './job-service.fixture.ts';
 
 const file = 'test/simulation/jobs/hardship/crashes.test.ts';
@@ -53,7 +55,7 @@ class Crashes {
     this.#maxCrashes = draws.between([1, 3], 2);
     const workMs = this.#hasOutages ? OUTAGES * OUTAGE_EVERY_MS + 2_000 : 10_000;
     const actors = 1 + draws.between([1, 3], 3);
-    const run = new RecipeWorld({ ...life, actors, workMs, hasOldClients: life.seed % 4 === 0 });
+    const run = new RecipeWorld({ ...jobLife(life), actors, workMs });
     this.run = run;
     const newService = (name: string) =>
       new JobService(run, {

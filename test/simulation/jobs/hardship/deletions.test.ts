@@ -2,12 +2,14 @@
  * A queue in use is destroyed, or loses some or all of its znodes by hand. Each process would make it anew with another
  * number of partitions. Only the jobs whose znodes were deleted may suffer.
  */
+
 import { it } from 'vitest';
 import { hasCode } from 'zookeeper-client-ts';
 import { type Life, runLives } from '../../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import { QUEUE } from '../job-checker.fixture.ts';
+import { jobLife } from './job-life.fixture.ts';
 import { type Attempt, JobService, type Queue } from './job-service.fixture.ts';
 
 const file = 'test/simulation/jobs/hardship/deletions.test.ts';
@@ -38,10 +40,9 @@ class Deletions {
     this.#kind = KINDS[life.seed % KINDS.length] ?? 'destroy';
     const isByHand = this.#kind.startsWith('delete');
     this.run = new RecipeWorld({
-      ...life,
+      ...jobLife(life),
       actors: PARTITIONS.length,
       workMs: 8_000,
-      hasOldClients: life.seed % 4 === 0,
     });
     this.service = new JobService(this.run, {
       pauseMs: LOOK_MS,

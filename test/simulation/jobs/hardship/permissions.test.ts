@@ -1,10 +1,12 @@
 /** Only the first worker may read or write the records of some jobs. The others meet them among their own. */
+
 import { it } from 'vitest';
 import { type Acl, hasCode, Permission } from 'zookeeper-client-ts';
 import { type Life, runLives } from '../../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import { QUEUE } from '../job-checker.fixture.ts';
+import { jobLife } from './job-life.fixture.ts';
 import { JobService, type Queue } from './job-service.fixture.ts';
 
 const file = 'test/simulation/jobs/hardship/permissions.test.ts';
@@ -19,7 +21,7 @@ class Permissions {
   readonly #guarded = new Set<string>();
 
   constructor(life: Life) {
-    this.run = new RecipeWorld({ ...life, actors: WORKERS + 1, workMs: 8_000, hasOldClients: life.seed % 4 === 0 });
+    this.run = new RecipeWorld({ ...jobLife(life), actors: WORKERS + 1, workMs: 8_000 });
     this.service = new JobService(this.run, {
       pauseMs: DELAY_MS,
       expects: (error, actor) => {

@@ -1,4 +1,5 @@
 /** Producers press on a queue that has a hard quota. It comes before the first job or later, also below the usage. */
+
 import { it } from 'vitest';
 import { hasCode } from 'zookeeper-client-ts';
 import { Draws } from '../../../../simulator/src/machine/random.ts';
@@ -6,6 +7,7 @@ import { type Life, runLives } from '../../../support/simulator/policies.fixture
 import { type Marks, seeded } from '../../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import { QUEUE } from '../job-checker.fixture.ts';
+import { jobLife } from './job-life.fixture.ts';
 import { JobService, type NewTask, Planned, type Queue } from './job-service.fixture.ts';
 
 const file = 'test/simulation/jobs/hardship/quotas.test.ts';
@@ -45,7 +47,7 @@ class Quota {
     this.#workersJoinLate = draws.chance(0.4, 4);
     const hasFollowUps = draws.chance(0.5, 5);
     this.#hasFollowUp = (value) => hasFollowUps && /[05]$/.test(value);
-    this.run = new RecipeWorld({ ...life, actors: WORKERS + 2, workMs: 8_000, hasOldClients: life.seed % 4 === 0 });
+    this.run = new RecipeWorld({ ...jobLife(life), actors: WORKERS + 2, workMs: 8_000 });
     this.service = new JobService(this.run, {
       pauseMs: this.#limit === 'count' ? LOOK_MS : DELAY_MS_MAX + 3_000,
       mayLackZnodes: this.#limit === 'count',

@@ -2,11 +2,13 @@
  * A queue keeps no done job, and producers use a few ids again and again. J-RESULT: an ended job swallows no later add,
  * and whoever has added a job gets its result, unless a fault has kept it from asking.
  */
+
 import { it } from 'vitest';
 import { hasCode } from 'zookeeper-client-ts';
 import { type Life, runLives } from '../../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
+import { jobLife } from './job-life.fixture.ts';
 import { JobService, type Queue } from './job-service.fixture.ts';
 
 const file = 'test/simulation/jobs/hardship/retention.test.ts';
@@ -35,7 +37,7 @@ async function addAndWait(run: RecipeWorld, service: JobService, actor: Actor, q
 }
 
 async function runRetention(life: Life): Promise<Marks> {
-  const run = new RecipeWorld({ ...life, actors: WORKERS + 3, workMs: 10_000, hasOldClients: life.seed % 4 === 0 });
+  const run = new RecipeWorld({ ...jobLife(life), actors: WORKERS + 3, workMs: 10_000 });
   const service = new JobService(run);
   await service.play(async (actor) => {
     const isWorker = run.actors.indexOf(actor) < WORKERS;

@@ -1,14 +1,26 @@
 /**
  * The workers of a queue, and its settings. It says who should do what, and is only a hint for that: each claim has the
  * server check the {@link Roster.gate}.
+ *
+ * With offers, only the workers in front follow the list. Each other one watches as many workers before it, so a deployment
+ * costs the same in any fleet.
+ *
+ * What must always hold: a worker learns that it is in front, because one of those that it watches must have left.
  */
-import type { CuratorFramework, TransactionOp } from 'zookeeper-client-ts';
+
+import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
 import { RecipeStateError } from '../../../lifecycle/recipe-state.ts';
+import { listExisting } from '../../../requests/listing.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { type JobLayout, unchangedOp } from '../../store/layout.ts';
 import { decodeSettings, type JobLimits, NO_LIMITS } from '../../store/settings.ts';
 
+/** Those that do the maintenance, and the next ones, which stand by. */
+const FRONT = 5;
+
 export class Roster {
+  /** Whether {@link workers} and {@link rank} must stay fresh behind the front too. */
+  needsAll = false;
   /** Our own name. */
   readonly worker: string;
   /** Sorted. Each read makes a new array. */
@@ -25,6 +37,8 @@ export class Roster {
   readonly #layout: JobLayout;
   readonly #watches: OneShotWatches;
   readonly #onOutdated: () => void;
+  /** Behind the front: the znodes that are watched in place of the list, our own included. */
+  #sentries: string[] = [];
 
   constructor(client: CuratorFramework, layout: JobLayout, worker: string, onOutdated: () => void) {
     this.#client = client;
@@ -37,19 +51,19 @@ export class Roster {
   }
 
   get isOutdated(): boolean {
-    return !this.#watches.has(this.#layout.workers) || !this.#watches.has(this.#gatePath);
+    return this.#needsList || !this.#watches.has(this.#gatePath);
+  }
+
+  get isInFront(): boolean {
+    return this.rank < FRONT;
   }
 
   /** Reads what has changed. @param report receives the error if the settings are unreadable */
   async refresh(report: (error: unknown) => void): Promise<void> {
-    const { workers, active, settings } = this.#layout;
+    const { active, settings } = this.#layout;
     const client = this.#client;
     const watches = this.#watches;
-    if (!watches.has(workers)) {
-      const names = await watches.children(workers);
-      this.workers = names.sort();
-      this.rank = names.indexOf(this.worker);
-    }
+    if (this.#needsList) await this.#readWorkers();
     if (!this.isExtended && !watches.has(active))
       await watches.read(active, async (watcher) => {
         this.isPaused = (await client.checkExists(active, { watcher })) === undefined;
@@ -67,6 +81,46 @@ export class Roster {
 
   close(): void {
     this.#watches.removeAll();
+  }
+
+  get #needsList(): boolean {
+    const watches = this.#watches;
+    if (watches.has(this.#layout.workers)) return false;
+    return this.needsAll || this.#sentries.length === 0 || !this.#sentries.every((path) => watches.has(path));
+  }
+
+  async #readWorkers(): Promise<void> {
+    const { workers } = this.#layout;
+    const watched = this.#sentries.filter((path) => this.#watches.has(path));
+    this.#sentries = [];
+    const mayBeBehind = this.rank < 0 ? await this.#client.zookeeper.hasOffers() : !this.isInFront;
+    if (mayBeBehind && !this.needsAll) {
+      this.#setWorkers((await listExisting(this.#client, workers, {})).children);
+      if (!this.isInFront && (await this.#postSentries(watched))) return;
+    }
+    this.#setWorkers(await this.#watches.children(workers));
+  }
+
+  #setWorkers(names: string[]): void {
+    this.workers = names.sort();
+    this.rank = names.indexOf(this.worker);
+  }
+
+  /** A watch on its children reports the end of a znode, but no write. False if one can't be watched. */
+  async #postSentries(watched: readonly string[]): Promise<boolean> {
+    const nearest = this.workers.slice(this.rank - FRONT, this.rank + 1).reverse();
+    const sentries = [...new Set([...watched, ...nearest.map((name) => `${this.#layout.workers}/${name}`)])].slice(
+      0,
+      FRONT + 1,
+    );
+    try {
+      await Promise.all(sentries.map((path) => this.#watches.has(path) || this.#watches.children(path)));
+    } catch (error) {
+      if (hasCode(error, 'NO_NODE', 'NO_AUTH')) return false;
+      throw error;
+    }
+    this.#sentries = sentries;
+    return true;
   }
 
   get #gatePath(): string {

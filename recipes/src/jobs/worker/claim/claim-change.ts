@@ -28,6 +28,8 @@ export class ClaimChange implements Change<boolean> {
   isShared = false;
   /** False if a quota has refused the claim before. Set it likewise. */
   hasRoom = true;
+  /** Whether its transaction moves the ticket without a claim, because of the limits for its key. */
+  isPostponed = false;
   /** That of a job which takes a seat differs from the one that was planned. */
   claim: Claim;
   readonly #layout: JobLayout;
@@ -71,8 +73,9 @@ export class ClaimChange implements Change<boolean> {
 
   apply(draft: Draft): boolean {
     this.#isInDraft = false;
+    this.isPostponed = this.#isWorthTrying && this.#turn?.admit(draft) === false;
     if (!this.#isWorthTrying) return false;
-    if (this.#turn?.admit(draft) === false) {
+    if (this.isPostponed) {
       // Nobody would bring back a job that was parked under former limits.
       draft.once(this.#gate);
       return false;

@@ -99,12 +99,12 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     this.#isolation = new WorkerIsolation(client.clock, scope.policy.maxCrashes, scope.wake);
   }
 
-  next(place: Place): Promise<Take<RunningJob<T, Result>>> | Next<never> {
+  next(place: Place, room: number): Promise<Take<RunningJob<T, Result>>> | Next<never> {
     const { roster, tickets, rate, slots, quota } = this.#scope;
     const isolation = this.#isolation;
     if (roster.isPaused || isolation.suspect?.isGone) isolation.withdraw();
     if (roster.isPaused) return SLEEP;
-    const picked = quota.wait() ?? isolation.suspect ?? this.#pick();
+    const picked = quota.wait() ?? isolation.suspect ?? this.#pick(room);
     if ('kind' in picked) return picked;
     const held = slots.wait() ?? rate.wait(this.#demand);
     if (held !== undefined) {
@@ -173,10 +173,10 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     });
   }
 
-  #pick(): Picked | Next<never> {
+  #pick(room: number): Picked | Next<never> {
     const { tickets, aside } = this.#scope;
     for (;;) {
-      const picked = tickets.next();
+      const picked = tickets.next(room);
       if ('kind' in picked || !aside.keeps(picked)) return picked;
     }
   }
@@ -197,6 +197,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     lane.claims++;
     try {
       isClaimed = await commits.commit(change);
+      picked.isGone ||= change.isPostponed;
     } catch (error) {
       this.#onClaimRefused(change, ticket, error);
     } finally {

@@ -27,22 +27,27 @@ export class SetAside {
   readonly #client: CuratorFramework;
   readonly #layout: JobLayout;
   readonly #onAdded: () => void;
-  readonly #onBack: () => void;
+  readonly #onChange: () => void;
   /** By the name of the ticket. */
   readonly #entries = new Map<string, Entry>();
   #lookedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(client: CuratorFramework, layout: JobLayout, onAdded: () => void, onBack: () => void) {
+  constructor(client: CuratorFramework, layout: JobLayout, onAdded: () => void, onChange: () => void) {
     this.#client = client;
     this.#layout = layout;
     this.#onAdded = onAdded;
-    this.#onBack = onBack;
+    this.#onChange = onChange;
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
   }
 
   add({ id, name }: Ticket): void {
     const until = this.#client.clock.now() + ASIDE_MS;
     this.#entries.set(name, { path: this.#layout.recordOf(id), until, look: undefined, picked: undefined });
     this.#onAdded();
+    this.#onChange();
   }
 
   /** Whether the ticket is set aside. It then stays picked. */
@@ -83,6 +88,6 @@ export class SetAside {
     picked?.folder.putBack(picked);
     // Another worker may have taken it and given it back, and a list has left it out since.
     if (picked?.isGone) picked.folder.outdate();
-    this.#onBack();
+    this.#onChange();
   }
 }
