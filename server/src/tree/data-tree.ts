@@ -601,11 +601,11 @@ export class DataTree {
     this.#columns.pathBytes(node, this.#path.range);
     const path = this.#path.scan();
     if (this.#images.length > 0) this.#notifyImages(node);
-    if (this.#walks.size > 0) for (const walk of this.#walks) walk.passOver(node);
     this.#digest.removed(node);
     this.#forgetContents(node);
     this.#approximateBytes -= path.units;
     this.#slots.delete(path, node);
+    if (this.#walks.size > 0) for (const walk of this.#walks) walk.passOver(node);
     this.#columns.unlink(node);
     this.#columns.release(node);
     if (node === this.#lastParent) this.#lastParent = ROOT;

@@ -44,7 +44,7 @@ export class Recovery {
     // In this order: a worker's znode exists before its first claim.
     const claims = await new Locator(reader, layout).claims();
     let alive = new Set(workers);
-    if ([...claims.values()].some(({ worker }) => !alive.has(worker)))
+    if (![...claims.values()].every(({ worker }) => alive.has(worker)))
       alive = new Set(await reader.children(layout.workers));
     await Promise.all([...claims.values()].filter(({ worker }) => !alive.has(worker)).map(this.#recover));
     this.#checked = workers;
