@@ -13,7 +13,7 @@ export {
   refusalOf,
   type Wish,
   wishRecord,
-} from './offers.ts';
+} from './operations/offers.ts';
 export { wordsOfJvmFlags } from './properties/jvm-flags.ts';
 export { TEST_TIME, type TestTime, type TimedHandler, type TimedSession, testTimeOf } from './test-time.ts';
 export { OWN_VERSION } from './version.ts';

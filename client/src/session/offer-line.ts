@@ -1,5 +1,5 @@
 /**
- * A session's askers for offers (`protocol/src/offers.ts`).
+ * A session's askers for offers (`protocol/src/operations/offers.ts`).
  *
  * What must always hold: a wish goes out only on a connection whose server has said that it makes offers. Any other would
  * hang up. So an asker ends with its connection, as do the requests that wait for it.

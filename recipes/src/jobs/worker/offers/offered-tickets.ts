@@ -5,8 +5,10 @@
  * What must always hold: a worker with room and no ticket has a wish standing. An offer that it asked for and can't use is
  * handed back, so that no idle worker waits for it.
  */
+
 import type { Clock } from 'zookeeper-client-ts';
 import { type Asker, ChurnMap, type Notice, OFFERS_MAX } from 'zookeeper-client-ts/internal';
+import { pause } from '../../../waiting/pause.ts';
 import { type Next, SLEEP } from '../../../waiting/recipe-loop.ts';
 import { readTicket } from '../../store/ticket.ts';
 import type { Picked, PickedFolder, TicketSource } from '../ticket-source.ts';
@@ -48,7 +50,8 @@ export class OfferedTickets implements TicketSource {
   /** When the last tickets were picked, by the monotonic clock. */
   readonly #pickedAt: number[] = [];
   #isUpdateDue = false;
-  #unusedTimer: { cancel(): void } | undefined;
+  /** Present during the pause before offers are handed back. */
+  #handingBack: AbortController | undefined;
 
   constructor(scope: OffersScope) {
     this.#scope = scope;
@@ -81,7 +84,7 @@ export class OfferedTickets implements TicketSource {
     this.#asker?.close();
     this.#asker = undefined;
     this.#unpicked = [];
-    this.#unusedTimer?.cancel();
+    this.#handingBack?.abort();
   }
 
   #onNotice(notice: Notice | undefined): void {
@@ -133,13 +136,15 @@ export class OfferedTickets implements TicketSource {
     if (this.#room > 0 && (upTo > this.#wish.upTo || this.#wish.hasLapsed)) {
       const since = clock.now() - PACE_MS - 2 * time.roundTripMs;
       this.#send(upTo, this.#pickedAt.filter((at) => at >= since).length);
-    } else if (this.#firstUnused < this.#wish.upTo) this.#unusedTimer ??= clock.after(UNUSED_MS, this.#handBack);
+    } else if (this.#firstUnused < this.#wish.upTo && this.#handingBack === undefined) void this.#handBack();
   };
 
-  readonly #handBack = (): void => {
-    this.#unusedTimer = undefined;
+  async #handBack(): Promise<void> {
+    this.#handingBack = new AbortController();
+    await pause(this.#scope.clock, UNUSED_MS, this.#handingBack.signal);
+    this.#handingBack = undefined;
     if (this.#firstUnused < this.#wish.upTo) this.#send(this.#firstUnused, 0);
-  };
+  }
 
   #send(upTo: number, spares: number): void {
     this.#wish = { upTo, hasLapsed: false };

@@ -2,9 +2,9 @@
  * What our client and our server add to the client protocol, so that the leader names each grandchild of a znode to one
  * asker at a time. `docs/internals/decisions/0023-the-leader-offers-each-ticket.md` has the reasons.
  */
-import type { Codec } from './codec.ts';
-import { MarshallingError } from './marshalling-error.ts';
-import { stringList } from './records/string-list.ts';
+import type { Codec } from '../codec.ts';
+import { MarshallingError } from '../marshalling-error.ts';
+import { stringList } from '../records/string-list.ts';
 
 /**
  * A client asks with `exists` on this path, without a watch. There is no such znode. A server that makes offers sends an
