@@ -4,6 +4,7 @@
  * What must always hold: a wish goes out only on a connection whose server has said that it makes offers. Any other would
  * hang up. So an asker ends with its connection, as do the requests that wait for it.
  */
+
 import { ErrorCode, EventType, type JuteReader, OpCode, operations, type WatcherEvent } from 'zookeeper-protocol-ts';
 import {
   lastWishOf,
@@ -15,11 +16,12 @@ import {
   type Wish,
   wishRecord,
 } from 'zookeeper-protocol-ts/internal';
+import { errorFromCode } from '../errors.ts';
 import type { SessionRequest } from './request/session-request.ts';
 
 /** Its calls do nothing once it has ended. */
 export interface Asker {
-  wish(upTo: number, spares: number): void;
+  wish(wish: Omit<Wish, 'asker' | 'path'>): void;
   close(): void;
 }
 
@@ -45,7 +47,8 @@ export class OfferLine {
       settled: false,
       write: (writer) => operations.exists.request.write(writer, { path: OFFERS_PATH, watch: false }),
       onReply: (code) => {
-        if (code !== ErrorCode.THROTTLED_OP) this.hasOffers ??= false;
+        if (code === ErrorCode.THROTTLED_OP) return onFailure(errorFromCode(code, OFFERS_PATH));
+        this.hasOffers ??= false;
         onAnswer();
       },
       onFailure,
@@ -59,8 +62,8 @@ export class OfferLine {
     let isNew = true;
     this.#askers.set(asker, onNotice);
     return {
-      wish: (upTo, spares) => {
-        if (this.#askers.has(asker)) this.#send({ asker, path: isNew ? path : undefined, upTo, spares });
+      wish: (wish) => {
+        if (this.#askers.has(asker)) this.#send({ asker, path: isNew ? path : undefined, ...wish });
         isNew = false;
       },
       close: () => {

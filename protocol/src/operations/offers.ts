@@ -28,6 +28,8 @@ export interface Wish {
   readonly upTo: number;
   /** It would like to know so many of the first names, for later. Others get those too if they have nothing else. */
   readonly spares: number;
+  /** How long it needs to delete a znode that it would use at once. Then the next asker gets that too. */
+  readonly useMs: number;
 }
 
 export interface Notice {
@@ -45,22 +47,24 @@ export interface Notice {
 
 const STATUSES = ['standing', 'lapsed', 'refused'] as const;
 
-export const lastWishOf = (asker: number): Wish => ({ asker, upTo: -1, spares: 0 });
+export const lastWishOf = (asker: number): Wish => ({ asker, upTo: -1, spares: 0, useMs: 0 });
 export const refusalOf = (asker: number): Notice => ({ asker, status: 'refused', offers: [], gone: [] });
 
-/** `asker long, path string, upTo long, spares int`. */
+/** `asker long, path string, upTo long, spares int, useMs int`. */
 export const wishRecord: Codec<Wish> = {
   read: (reader) => ({
     asker: reader.readLongAsNumber(),
     path: reader.readString() ?? undefined,
     upTo: reader.readLongAsNumber(),
     spares: reader.readInt(),
+    useMs: reader.readInt(),
   }),
-  write(writer, { asker, path, upTo, spares }) {
+  write(writer, { asker, path, upTo, spares, useMs }) {
     writer.writeLongFromNumber(asker);
     writer.writeString(path ?? null);
     writer.writeLongFromNumber(upTo);
     writer.writeInt(spares);
+    writer.writeInt(useMs);
   },
 };
 

@@ -21,6 +21,7 @@ export class Asker {
   /** The key of each offer whose znode exists → its number. */
   readonly offers = new Map<string, number>();
   spares = 0;
+  useMs = 0;
   readonly #sorted = new SortedKeys();
   #upTo = 0;
   #count = 0;
@@ -49,7 +50,8 @@ export class Asker {
     return (last === undefined || key < last) && this.offers.size < OFFERS_MAX;
   }
 
-  wish({ upTo, spares }: Wish): void {
+  wish({ upTo, spares, useMs }: Wish): void {
+    this.useMs = useMs;
     this.#upTo = upTo;
     this.spares = Math.max(spares, 0);
   }

@@ -32,8 +32,8 @@ function withBroker({ bytesMax = 2 ** 26, perms = {} as Record<string, number> }
     sessionId: toSessionId(BigInt(asker)),
     principal: { identities: [], isSuperuser: false },
   });
-  const wish = (asker: number, upTo: number, spares = 0, path = '/q') =>
-    broker.onWish(wisherOf(asker), { asker, path, upTo, spares });
+  const wish = (asker: number, upTo: number, spares = 0, path = '/q', useMs = 60_000) =>
+    broker.onWish(wisherOf(asker), { asker, path, upTo, spares, useMs });
   /** What the askers are told after so long. */
   const told = (afterMs = 0) => {
     now += afterMs;
@@ -71,6 +71,14 @@ it('an asker that never takes delays a name by half a second, and no later one',
   remove('/q/0/a', 3);
   create('/q/0/b', '/q/0/c');
   expect(told()).toEqual(['1 -0 lapsed', '2 -0 lapsed', '3 0/b 0/c -0']);
+});
+
+it('an asker that needs less time gets less', () => {
+  const { create, wish, told } = withBroker();
+  wish(1, 1, 0, '/q', 90);
+  wish(2, 1);
+  create('/q/0/a');
+  expect([told(), told(89), told(1)]).toEqual([['1 0/a'], [], ['2 0/a']]);
 });
 
 it('an asker that begins anew does not renew its time', () => {

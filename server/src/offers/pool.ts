@@ -25,11 +25,11 @@ interface Offer {
   /** `needed`: nobody else gets it. `spare`: only who waits and has nothing else. `open`: its time is over. */
   state: 'needed' | 'spare' | 'open';
   until: Millis;
-  /** The time that its next asker gets. */
+  /** The most time that its next asker gets. */
   nextMs: Millis;
 }
 
-/** Each further asker has half the time of the one before. So a name passes any number of frozen ones in about a second. */
+/** The limit of an asker's time halves with each further one. So a name passes any number of frozen ones in about a second. */
 const OFFER_MS = { first: 500, min: 2 };
 const OFFER_BYTES = 256;
 /** For each asker that knows of an offer. */
@@ -148,7 +148,7 @@ export class Pool {
     if (!this.#mayTake(asker, key)) return this.#owner.refuse(asker);
     const offer = this.#offers.get(key) ?? this.#newOffer(key);
     offer.askers.push(asker);
-    offer.until = now + offer.nextMs;
+    offer.until = now + (asker.isWaiting ? Math.min(Math.max(asker.useMs, OFFER_MS.min), offer.nextMs) : offer.nextMs);
     offer.nextMs = Math.max(offer.nextMs >> 1, OFFER_MS.min);
     this.dueAt = Math.min(this.dueAt, offer.until);
     this.#bytes += ENTRY_BYTES;

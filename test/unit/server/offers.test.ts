@@ -20,7 +20,7 @@ function start(config = {}) {
     machine.run();
     const wish = (fields: Partial<Wish> = {}) => {
       const writer = new JuteWriter();
-      wishRecord.write(writer, { asker: 0, path: '/q', upTo: 1, spares: 0, ...fields });
+      wishRecord.write(writer, { asker: 0, path: '/q', upTo: 1, spares: 0, useMs: 100, ...fields });
       client.askRaw(OFFERS_CODE, writer.take());
     };
     return { client, wish };
@@ -55,7 +55,7 @@ it('a malformed wish gets an error, and the connection goes on', () => {
   const { machine, join } = start();
   const { client, wish } = join();
   client.askRaw(OFFERS_CODE, new Uint8Array(3));
-  client.askRaw(OFFERS_CODE, Buffer.from(`${'7f'.repeat(8)}ffffffff${'00'.repeat(12)}`, 'hex'));
+  client.askRaw(OFFERS_CODE, Buffer.from(`${'7f'.repeat(8)}ffffffff${'00'.repeat(16)}`, 'hex'));
   wish();
   machine.run();
   expect(client.arrivals.slice(2)).toEqual([`2 ${MARSHALLING_ERROR}`, `3 ${BAD_ARGUMENTS}`, `4 ${OK}`, NOTICE]);

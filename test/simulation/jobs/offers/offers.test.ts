@@ -32,17 +32,34 @@ it('the workers of a quiet queue send nothing', async () => {
   expect(await costOf(() => world.runFor(20_000))).toBe(0);
 });
 
-it('frozen workers delay one job by about a second, and no later one', async () => {
+it('frozen workers delay one job by less than a second, and no later one', async () => {
   const { world, workers, starts, waitOf } = await withFleet({ workers: 8, concurrency: 10 });
   await waitOf();
   const frozen = workers.filter(({ process }) => process.name !== starts[0]?.worker);
   for (const { process } of frozen) world.freeze(process);
-  expect(await waitOf()).toBeLessThan(1_200);
+  expect(await waitOf()).toBeLessThan(1_000);
   for (let count = 0; count < 8; count++) expect(await waitOf()).toBeLessThan(50);
   for (const { process } of frozen) world.thaw(process);
   await world.runFor(50);
   for (let count = 0; count < 8; count++) await waitOf();
   expect(new Set(starts.map(({ worker }) => worker)).size).toBe(8);
+});
+
+it('a worker that blocks its event loop delays a job only briefly', async () => {
+  const { world, workers, starts, waitOf } = await withFleet({ workers: 2, concurrency: 4 });
+  await waitOf();
+  for (const { process } of workers) if (process.name !== starts[0]?.worker) world.freeze(process);
+  expect(await waitOf()).toBeLessThan(200);
+});
+
+it('one worker starts an urgent job before its spares, also after somebody has removed one of them', async () => {
+  const { world, starts, add, producer } = await withFleet({ workers: 1, concurrency: 4 });
+  for (let index = 0; index < 24; index++) add(index < 12 ? 1 : 200 * index, { id: `${index}` });
+  await world.runFor(1_000);
+  await producer.perform(() => producer.jobs.remove('17'));
+  const urgent = add(0, { priority: -1 });
+  await world.runUntil(() => starts.length === 19);
+  expect(starts.slice(16).map(({ name }) => name)).toEqual([urgent, 'job16', 'job18']);
 });
 
 it('workers that stop with room and a running job delay no other job', async () => {

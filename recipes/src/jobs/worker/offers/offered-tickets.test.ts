@@ -26,7 +26,7 @@ function withOffers() {
     ...{ onTicket: () => undefined, onEnd: (why) => calls.push(why) },
     openAsker(listener) {
       onNotice = listener;
-      return { wish: (upTo, spares) => calls.push(`${upTo} + ${spares}`), close: () => calls.push('close') };
+      return { wish: ({ upTo, spares }) => calls.push(`${upTo} + ${spares}`), close: () => calls.push('close') };
     },
   });
   const tell = (letters: string, more: Partial<Notice> = {}) =>

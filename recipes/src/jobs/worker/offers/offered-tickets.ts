@@ -22,8 +22,11 @@ export interface OffersScope {
   readonly openAsker: (onNotice: (notice: Notice | undefined) => void) => Asker | undefined;
   /** {@link OfferedTickets.next} may have a ticket. */
   readonly onTicket: () => void;
-  /** No more will come. `refused` also stands for a name that is no ticket, which the server would offer for ever. */
-  readonly onEnd: (why: 'disconnected' | 'refused') => void;
+  /**
+   * No more will come. `outdated`: a new asker should follow. `refused` also stands for a name that is no ticket, which
+   * the server would offer for ever.
+   */
+  readonly onEnd: (why: 'outdated' | 'refused') => void;
 }
 
 interface Offer extends Picked {
@@ -32,6 +35,8 @@ interface Offer extends Picked {
 
 /** The worker asks for as many spares as it has lately started jobs in this time. Beside long jobs, they would only wait. */
 const PACE_MS = 200;
+/** After this time, the next worker gets an offer too. It is short, because a handler may be blocking the event loop. */
+const USE = { ms: 80, trips: 4, msMax: 1_000 };
 /** An offer that is not picked in this time is handed back. */
 const UNUSED_MS = 5;
 
@@ -44,6 +49,8 @@ export class OfferedTickets implements TicketSource {
   /** Sorted by name. */
   #unpicked: Offer[] = [];
   #received = 0;
+  /** The picks that are neither moved nor put back. */
+  #picks = 0;
   #wish = { upTo: 0, hasLapsed: false };
   /** What the worker has found no ticket for. */
   #room = 0;
@@ -68,11 +75,16 @@ export class OfferedTickets implements TicketSource {
 
   next(room: number): Picked | Next<never> {
     const { clock, concurrency } = this.#scope;
+    if (this.#hasOutdatedSpares) this.#end('outdated');
     const offer = this.#unpicked.shift();
     this.#room = offer === undefined ? room : 0;
-    if (offer === undefined) this.#updateSoon();
-    else if (this.#pickedAt.push(clock.now()) > Math.min(concurrency, OFFERS_MAX / 2)) this.#pickedAt.shift();
-    return offer ?? SLEEP;
+    if (offer === undefined) {
+      this.#updateSoon();
+      return SLEEP;
+    }
+    this.#picks++;
+    if (this.#pickedAt.push(clock.now()) > Math.min(concurrency, OFFERS_MAX / 2)) this.#pickedAt.shift();
+    return offer;
   }
 
   holdBack(picked: Picked): void {
@@ -89,7 +101,7 @@ export class OfferedTickets implements TicketSource {
 
   #onNotice(notice: Notice | undefined): void {
     if (this.isClosed) return;
-    if (notice === undefined) return this.#end('disconnected');
+    if (notice === undefined) return this.#end('outdated');
     if (notice.status === 'refused') return this.#end('refused');
     for (const path of notice.offers) {
       const [folder = '', name = ''] = path.split('/');
@@ -108,7 +120,7 @@ export class OfferedTickets implements TicketSource {
     this.#scope.onTicket();
   }
 
-  #end(why: 'disconnected' | 'refused'): void {
+  #end(why: 'outdated' | 'refused'): void {
     this.close();
     this.#scope.onEnd(why);
   }
@@ -117,6 +129,15 @@ export class OfferedTickets implements TicketSource {
     this.#unpicked = this.#unpicked.filter(({ isGone }) => !isGone).sort((a, b) => (a.name < b.name ? -1 : 1));
     this.#room = 0;
     if (this.#firstUnused < this.#wish.upTo) this.#updateSoon();
+  }
+
+  /**
+   * Since its wish has lapsed, the worker has heard of no more urgent ticket. While claims are under way, a new asker would
+   * be offered their tickets again, and the spares are soon used up anyway.
+   */
+  get #hasOutdatedSpares(): boolean {
+    const { hasLapsed, upTo } = this.#wish;
+    return hasLapsed && this.#picks === 0 && this.#unpicked.length > 0 && this.#firstUnused >= upTo;
   }
 
   get #firstUnused(): number {
@@ -148,15 +169,19 @@ export class OfferedTickets implements TicketSource {
 
   #send(upTo: number, spares: number): void {
     this.#wish = { upTo, hasLapsed: false };
-    this.#asker?.wish(upTo, spares);
+    const useMs = Math.ceil(Math.min(USE.ms + USE.trips * this.#scope.time.roundTripMs, USE.msMax));
+    this.#asker?.wish({ upTo, spares, useMs });
   }
 
   #folderAt(name: string): PickedFolder {
     const path = `${this.#scope.path}/${name}`;
-    return { path, needsList: false, putBack: this.#putBack, forget: nothing, outdate: nothing, onRefused };
+    return { path, needsList: false, putBack: this.#putBack, forget: this.#forget, outdate: nothing, onRefused };
   }
 
+  readonly #forget = (): void => void this.#picks--;
+
   readonly #putBack = (picked: Picked): void => {
+    this.#picks--;
     if (picked.isGone || this.isClosed) return;
     // Only offers have this folder.
     this.#unpicked.push(picked as Offer);
