@@ -23,6 +23,7 @@ const SECRET = 'hunter2';
 interface Seen {
   /** In ms since the start. */
   readonly calls: number[];
+  firstCalled?: SimulatedProcess;
   readonly entries: { readonly line: string; readonly fields: LogFields }[];
   /** From SIGTERM to the end of the process. */
   shutdownMs?: number;
@@ -91,7 +92,9 @@ async function run(world: SimulatedWorld, cell: Cell): Promise<void> {
   await provoke(place, processes, hosts);
   const forMs = durationOf(cell);
   await sleep(startedAt + forMs - Date.now());
-  const output = processes.flatMap(({ output }) => output).join('\n');
+  // Another process may get the second attempt, and the checks read the first report.
+  const inOrder = [...new Set([seen.firstCalled ?? [], processes].flat())];
+  const output = inOrder.flatMap(({ output }) => output).join('\n');
   expect(seen.calls, 'the code is called').not.toEqual([]);
   checkRepeats(cell, seen.calls, forMs);
   checkReports(cell, seen, output);
@@ -159,7 +162,10 @@ function toCode({ behaviour }: Cell, self: SimulatedProcess, seen: Seen, started
     },
     'hangs at SIGTERM': (isFirst) => (isFirst ? (terminate() ?? never()) : undefined),
   };
-  return () => behaviours[behaviour](seen.calls.push(Date.now() - startedAt) === 1);
+  return () => {
+    seen.firstCalled ??= self;
+    return behaviours[behaviour](seen.calls.push(Date.now() - startedAt) === 1);
+  };
 }
 
 /** Either the second half of the time has no call, or the pauses still grow then. */
