@@ -4,8 +4,8 @@ import { keyOf, NO_LIMIT, SortedKeys } from './keys.ts';
 
 /** A share of all names is kept, so that a longer backlog needs no more steps of a walk for each name. */
 const KEPT = { min: 1_024, share: 1 / 16, max: 65_536 };
-/** One slice of a walk takes a few milliseconds. It counts the characters of the paths, and some more for each step. */
-const SLICE = { characters: 256 * 1024, perStep: 32 };
+/** One slice of a walk takes about a millisecond. It counts the characters of the paths, and some more for each step. */
+const SLICE = { characters: 64 * 1024, perStep: 32 };
 
 /**
  * The first grandchildren of a znode that were offered to nobody yet. The tree does not sort children, so a walk over all
