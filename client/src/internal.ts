@@ -87,6 +87,7 @@ export { type CreatedTogether, type NewChild, TOGETHER, type Together } from './
 export {
   checkFlag,
   checkOptions,
+  checkOptionsStrictly,
   checkSignalOption,
   nameOfKind,
   optionNames,

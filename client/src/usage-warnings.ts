@@ -80,9 +80,8 @@ export function optionNames<Name extends PropertyKey>(
  * @throws InvalidArgumentError if `options` is not an options object, for example a string or bytes
  */
 export function checkOptions(call: string, options: object, names: OptionNames): void {
-  const given: unknown = options;
-  if (typeof given !== 'object' || given === null || given instanceof Uint8Array || Array.isArray(given)) {
-    const problem = `${call} takes an object with options, not ${nameOfKind(given)}`;
+  if (!isOptions(options)) {
+    const problem = `${call} takes an object with options, not ${nameOfKind(options)}`;
     const usage = habitsOf(names)?.usage;
     throw new InvalidArgumentError('options', usage === undefined ? problem : `${problem}: ${usage}`);
   }
@@ -91,6 +90,22 @@ export function checkOptions(call: string, options: object, names: OptionNames):
     else if (names.flags?.has(name)) checkFlag(call, name, Reflect.get(options, name));
   }
 }
+
+/**
+ * {@link checkOptions} for a call that would do harm if it ignored an option, such as a deletion with a filter.
+ * @throws InvalidArgumentError also for an unknown name
+ */
+export function checkOptionsStrictly(call: string, options: object, names: OptionNames): void {
+  for (const name in isOptions(options) ? options : {}) {
+    if (names.has(name)) continue;
+    const advice = hintFor(name, names);
+    throw new InvalidArgumentError(name, `${call} knows only ${[...names].join(', ')}${advice ? `: ${advice}` : ''}`);
+  }
+  checkOptions(call, options, names);
+}
+
+const isOptions = (given: unknown): boolean =>
+  typeof given === 'object' && given !== null && !(given instanceof Uint8Array) && !Array.isArray(given);
 
 /**
  * A flag that is not a boolean counts by its truthiness, with a warning.
@@ -129,11 +144,14 @@ export function checkEventName(name: unknown, names: ReadonlySet<string>, above:
   warnOfMistake(`there is no event ${JSON.stringify(name)} to listen for: ${adviceFor(String(name), names)}`, above);
 }
 
-function adviceFor(name: string, names: ReadonlySet<string>): string {
+const adviceFor = (name: string, names: ReadonlySet<string>): string =>
+  hintFor(name, names) ?? `there are ${[...names].join(', ')}`;
+
+function hintFor(name: string, names: ReadonlySet<string>): string | undefined {
   const advice = habitsOf(names)?.advice.get(name);
   if (advice !== undefined) return advice;
   const suggestion = suggestName(name, names);
-  return suggestion === undefined ? `there are ${[...names].join(', ')}` : `did you mean ${suggestion}?`;
+  return suggestion && `did you mean ${suggestion}?`;
 }
 
 /** Describes the type of an unexpected value for a message. */

@@ -118,7 +118,8 @@ export const PAGE_HABITS = habits(
 export const EDIT_ALL_HABITS = habits({
   grace: 'write olderThanMs',
   timestamp: 'write olderThanMs, which is an age and not a time',
-  'count limit': 'it takes all jobs of the state: olderThanMs selects the older ones',
+  'count limit': 'it takes all jobs of the state: where and olderThanMs select some',
+  'key id ids name filter': 'write where: (job) => job.key === key, or another test of the job',
   state: 'the state is the first argument',
 });
 

@@ -12,15 +12,24 @@ import {
   TICK_HABITS,
 } from '../habits/bullmq.ts';
 import { kindOf } from '../json/read-back.ts';
-import type { JobState } from './inspect/job-info.ts';
+import type { JobInfo, JobState } from './inspect/job-info.ts';
 import { TICK_OPTIONS, type TickOptions } from './produce/schedules.ts';
 import { JOB_OPTIONS, type JobOptions } from './store/new-job.ts';
+
+/** @inline */
+export interface JobFilter<T, Result> {
+  /**
+   * Only the jobs for which it returns true. It runs in this process, so each job of the state is read, a few at a time.
+   * It must not be `async`. If it throws, the call rejects.
+   */
+  readonly where?: ((job: JobInfo<T, Result>) => boolean | undefined) | undefined;
+}
 
 /**
  * Which page of jobs to read.
  * @inline
  */
-export interface GetJobsOptions extends CallLimit {
+export interface GetJobsOptions<T = unknown, Result = unknown> extends JobFilter<T, Result>, CallLimit {
   /** 0 by default, 100,000 at most. */
   readonly offset?: number | undefined;
   /** 100 by default, 10,000 at most. */
@@ -38,7 +47,7 @@ export interface GetSchedulesOptions extends CallLimit {
 }
 
 /** @inline */
-export interface BulkOptions extends CallLimit {
+export interface BulkOptions<T = unknown, Result = unknown> extends JobFilter<T, Result>, CallLimit {
   /** Only jobs that have ended so long ago, or for unfinished ones, that were added so long ago. 0 by default. */
   readonly olderThanMs?: number | undefined;
 }
@@ -51,7 +60,7 @@ export const SCHEDULE_OPTIONS: Names = withHabits(
   TICK_HABITS,
 );
 export const EDIT_ALL_OPTIONS: Names = withHabits(
-  optionNames<keyof BulkOptions>({ olderThanMs: true, ...CALL_LIMIT }),
+  optionNames<keyof BulkOptions>({ where: true, olderThanMs: true, ...CALL_LIMIT }),
   EDIT_ALL_HABITS,
 );
 export const WATCH_OPTIONS: Names = optionNames<'signal'>({ signal: true });
@@ -64,9 +73,34 @@ export const BULK_OPTIONS: Names = withHabits(
   BULK_HABITS,
 );
 export const PAGE_OPTIONS: Names = withHabits(
-  optionNames<keyof GetJobsOptions>({ offset: true, limit: true, ...CALL_LIMIT }),
+  optionNames<keyof GetSchedulesOptions>({ offset: true, limit: true, ...CALL_LIMIT }),
   PAGE_HABITS,
 );
+export const GET_JOBS_OPTIONS: Names = withHabits(
+  optionNames<keyof GetJobsOptions>({ offset: true, limit: true, where: true, ...CALL_LIMIT }),
+  PAGE_HABITS,
+);
+
+/** A promise would count as true for every job. @throws InvalidArgumentError, and so does the function that it returns */
+export function toWhere<T, Result>({
+  where,
+}: JobFilter<T, Result>): ((job: JobInfo<T, Result>) => boolean) | undefined {
+  if (where === undefined) return undefined;
+  if (typeof where !== 'function')
+    throw new InvalidArgumentError(
+      'where',
+      `a function is needed, not ${nameOfKind(where)}: write (job) => job.key === key`,
+    );
+  return (job) => {
+    const answer: unknown = where(job);
+    if (typeof Object(answer).then !== 'function') return Boolean(answer);
+    Promise.resolve(answer).catch(() => undefined);
+    throw new InvalidArgumentError(
+      'where',
+      'it has returned a promise: await what it needs before the call, and return a boolean',
+    );
+  };
+}
 
 /** @throws InvalidArgumentError */
 export function checkState(state: JobState, states: readonly JobState[]): void {

@@ -2,7 +2,7 @@
 import { deserialize, type Serializer } from '../../serializer/serializer.ts';
 import type { JobFailure } from '../../work/stored-failure.ts';
 import type { JobCounts } from '../store/listing.ts';
-import { type JobRecord, keyOfRecord, toTick } from '../store/record.ts';
+import { dueAtOf, type JobRecord, keyOfRecord, toTick } from '../store/record.ts';
 import { toResult } from './job-result.ts';
 
 export type JobState = keyof JobCounts;
@@ -52,7 +52,7 @@ export function toInfo<T, Result>(
   state: JobState,
   { worker, startedAt, progress }: Attempt = record,
 ): JobInfo<T, Result> {
-  const { id, priority, dueAt, attempts, crashes } = record.ticket;
+  const { id, priority, attempts, crashes } = record.ticket;
   const { end } = record;
   return {
     id,
@@ -61,7 +61,7 @@ export function toInfo<T, Result>(
     priority,
     key: keyOfRecord(record),
     addedAt: new Date(record.addedAt),
-    dueAt: new Date(dueAt),
+    dueAt: new Date(dueAtOf(record)),
     startedAt: startedAt === undefined ? undefined : new Date(startedAt),
     finishedAt: end && new Date(end.at),
     durationMs: end && startedAt !== undefined ? Math.max(end.at - startedAt, 0) : undefined,

@@ -7,7 +7,7 @@
  */
 import type { Reader } from '../../requests/reader.ts';
 import { type Folder, firstToList, listAll, sizeOf, versionOf } from '../store/listing.ts';
-import { timeOf } from '../store/ticket.ts';
+import { isParked, timeOf } from '../store/ticket.ts';
 
 export interface Page {
   readonly offset: number;
@@ -21,6 +21,8 @@ export interface Section {
   readonly order: 'ticket' | 'time' | 'newest';
   /** Of the names with a time in front, it has only those on one side of this time. */
   readonly cut?: { readonly side: 'upTo' | 'after'; readonly time: number } | undefined;
+  /** Of the names with a time in front, it has only the parked ones, or none of those. */
+  readonly parked?: 'only' | 'none' | undefined;
   /** Up to `count` names that it leaves out. */
   readonly except?: { readonly count: number; readonly has: (name: string) => boolean } | undefined;
 }
@@ -39,8 +41,12 @@ export const OFFSET_MAX = 100_000;
 export const LIMIT_MAX = 10_000;
 /** About 1.5 MB. One round trip lists so many names, or one folder, and a head has room for at least as many. */
 const BATCH_NAMES = 25_000;
+/** So many names serve every page. */
+const LONG_HEAD_NAMES = OFFSET_MAX + LIMIT_MAX;
 
 const TIME_PREFIX = /^\w{9}-/;
+const keyOf = (name: string, order: Section['order']): string =>
+  order === 'ticket' ? name.replace(TIME_PREFIX, '') : name;
 
 export class Pages {
   /** By the place of their sections in the last call. */
@@ -65,26 +71,43 @@ export class Pages {
   }
 }
 
+/** Yields all names of the sections in their order. Each part costs a list of its section. */
+export async function* walk(reader: Reader, sections: AsyncIterable<Section> | Section[]): AsyncGenerator<string[]> {
+  for await (const section of sections) {
+    let after: string | undefined;
+    // Producers may add more quickly than we read.
+    for (let left = sizeOf(section.folders); left > 0; left -= LONG_HEAD_NAMES) {
+      const { names, isWhole } = await listHead(reader, section, LONG_HEAD_NAMES, after);
+      yield names.filter((name) => !section.except?.has(name));
+      if (isWhole) break;
+      after = keyOf(names.at(-1) as string, section.order);
+    }
+  }
+}
+
 /** At least `count` names, if the section has them. */
 async function headOf(reader: Reader, section: Section, count: number, last: Head | undefined): Promise<Head> {
-  const { folders, order, cut } = section;
+  const { folders, order, cut, parked } = section;
   // ClickHouse Keeper counts no deletion in `pzxid`.
-  const version = `${order} ${cut?.side} ${sizeOf(folders)} ${versionOf(folders)}`;
+  const version = `${order} ${cut?.side} ${parked} ${sizeOf(folders)} ${versionOf(folders)}`;
   const isCurrent = last?.version === version && (!cut || (last.gap.from <= cut.time && cut.time < last.gap.below));
   if (isCurrent && (last.isWhole || last.names.length >= count)) return last;
   // So a walk through all pages lists the folders at most twice.
-  const room = count <= BATCH_NAMES ? BATCH_NAMES : Math.max(count, OFFSET_MAX + LIMIT_MAX);
+  const room = count <= BATCH_NAMES ? BATCH_NAMES : Math.max(count, LONG_HEAD_NAMES);
   return { version, ...(await listHead(reader, section, room)) };
 }
 
 async function listHead(
   reader: Reader,
-  { folders, order, cut }: Section,
+  { folders, order, cut, parked }: Section,
   room: number,
+  after?: string,
 ): Promise<Omit<Head, 'version'>> {
   const gap = { from: Number.NEGATIVE_INFINITY, below: Number.POSITIVE_INFINITY };
   const isInside = (name: string): boolean => {
-    if (cut === undefined || !TIME_PREFIX.test(name)) return true;
+    if (!TIME_PREFIX.test(name)) return true;
+    if (parked !== undefined && isParked(name) !== (parked === 'only')) return false;
+    if (cut === undefined) return true;
     const time = timeOf(name);
     if (time > cut.time) gap.below = Math.min(gap.below, time);
     else gap.from = Math.max(gap.from, time);
@@ -95,7 +118,8 @@ async function listHead(
   for (const rest = [...folders]; rest.length > 0; ) {
     const last = first[room - 1];
     for (const name of await listAll(reader, rest.splice(0, firstToList(rest, BATCH_NAMES).length))) {
-      const key = order === 'ticket' ? name.replace(TIME_PREFIX, '') : name;
+      const key = keyOf(name, order);
+      if (after !== undefined && !precedes(after, key)) continue;
       if (isInside(name) && (last === undefined || precedes(key, last.key))) first.push({ name, key });
     }
     first.sort((a, b) => (precedes(a.key, b.key) ? -1 : 1)).splice(room);

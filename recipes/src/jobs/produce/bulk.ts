@@ -2,18 +2,22 @@
  * Edits all jobs of a state, in many transactions. The time is fixed at the start, so jobs that arrive meanwhile stay, and
  * the call ends.
  *
- * What must always hold: a list only names the jobs. Each is read again, and left alone if it has changed since.
+ * What must always hold:
+ * - A list only names the jobs. Each is read again, and left alone if it has changed since.
+ * - An unfinished job is `delayed` if its own time has not come, and `waiting` otherwise, wherever its ticket lies.
  */
+
 import { hasCode } from 'zookeeper-client-ts';
-import { toGroups } from '../../requests/batches.ts';
 import { Reader } from '../../requests/reader.ts';
+import { type Entry, inGroups, inSmallGroups, readRecord, toEntries } from '../inspect/entries.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
-import type { DraftJob } from '../store/draft.ts';
 import type { JobStore } from '../store/job-store.ts';
+import { isParkedUnmarked } from '../store/key-seats.ts';
 import type { JobLayout, Shelf } from '../store/layout.ts';
 import { listSorted, sum } from '../store/listing.ts';
+import type { JobRecord } from '../store/record.ts';
 import { isTick } from '../store/stored-schedule.ts';
-import { readPrefixed, readTicket, type Ticket, timeOf } from '../store/ticket.ts';
+import type { Ticket } from '../store/ticket.ts';
 import { type Edit, remove, runAgain } from './edits.ts';
 
 export type BulkState = 'waiting' | 'delayed' | 'failed' | 'done';
@@ -24,8 +28,18 @@ export interface BulkScope {
   /** When the call began, by the servers' clock. */
   readonly now: number;
   readonly signal: AbortSignal;
+  /** Throws if the call was aborted, or its queue closed. */
+  checkWanted(): void;
   /** Edits of one series keep their order. */
   edit(ticket: Ticket, edit: Edit, series: object | undefined): Promise<boolean>;
+}
+
+/** Which jobs a call means. */
+export interface Selection {
+  readonly state: BulkState;
+  readonly olderThanMs: number;
+  /** @param shownAs the job's state, as `getJob` shows it */
+  readonly where: ((record: JobRecord, shownAs: BulkState) => boolean) | undefined;
 }
 
 /** So many names are in memory at once. */
@@ -33,73 +47,119 @@ const LISTED_MAX = 100_000;
 /** Blocked jobs go before their holders, so that no key is passed along its whole line. */
 const SHELVES_OF: Readonly<Record<BulkState, readonly Shelf[]>> = {
   waiting: ['blocked', 'delayed', 'waiting'],
-  delayed: ['delayed'],
+  delayed: ['blocked', 'delayed'],
   failed: ['failed'],
   done: ['done'],
 };
 
 /** A schedule's next job stays, because removing it would only skip a tick. */
-export const removeAll = (scope: BulkScope, state: BulkState, olderThanMs: number): Promise<number> =>
-  editAll(scope, state, olderThanMs, undefined, (job, edit) => {
+export const removeAll = (scope: BulkScope, selection: Selection): Promise<number> =>
+  editAll(scope, selection, undefined, (job, edit) => {
     const isScheduled = job.record !== undefined && isTick(job.record.ticket) && job.record.end === undefined;
     return !isScheduled && remove(job, edit);
   });
 
 /** The oldest go first, so the jobs of a key keep their order. Whoever has cancelled a job does not want it to run. */
-export const retryAll = (scope: BulkScope, state: BulkState, olderThanMs: number): Promise<number> =>
-  editAll(scope, state, olderThanMs, scope, (job, edit) => !job.record?.isCancelled && runAgain(job, edit));
+export const retryAll = (scope: BulkScope, selection: Selection): Promise<number> =>
+  editAll(scope, selection, scope, (job, edit) => !job.record?.isCancelled && runAgain(job, edit));
 
 async function editAll(
   scope: BulkScope,
-  state: BulkState,
-  olderThanMs: number,
+  selection: Selection,
   series: object | undefined,
   edit: Edit,
 ): Promise<number> {
+  const { state, olderThanMs } = selection;
   const before = scope.now - olderThanMs;
-  const editOne = (ticket: Ticket) =>
+  const editOne = (chosen: Chosen) =>
     scope
-      .edit(ticket, (job, editScope) => isAsListed(job, ticket, state, before) && edit(job, editScope), series)
+      .edit(
+        chosen.ticket,
+        (job, editScope) => isAsChosen(job.record, chosen, state, before) && edit(job, editScope),
+        series,
+      )
       .catch((error: unknown) => {
         if (!hasCode(error, 'NO_AUTH')) throw error;
-        scope.store.report(error, ticket.id);
+        scope.store.report(error, chosen.ticket.id);
         return false;
       });
   let count = 0;
   for (const shelf of SHELVES_OF[state])
-    for await (const tickets of list(scope, state, shelf, before)) {
-      // No edit may be under way when the call rejects.
-      const outcomes = await Promise.allSettled(tickets.map(editOne));
-      for (const outcome of outcomes) {
-        if (outcome.status === 'rejected') throw outcome.reason;
-        count += Number(outcome.value);
+    for await (const entries of list(scope, state, shelf, before))
+      for await (const chosen of matching(scope, selection, shelf, entries)) {
+        // No edit may be under way when the call rejects.
+        for (const outcome of await Promise.allSettled(chosen.map(editOne))) {
+          if (outcome.status === 'rejected') throw outcome.reason;
+          count += Number(outcome.value);
+        }
       }
-    }
   return count;
 }
 
+/** A listed job, with the data that `where` has seen. */
+type Chosen = Pick<JobRecord, 'ticket'> & Partial<Pick<JobRecord, 'data'>>;
+
 /** A damaged record has no age. */
-function isAsListed({ record }: DraftJob, { serial, attempts }: Ticket, state: BulkState, before: number): boolean {
+function isAsChosen(record: JobRecord | undefined, chosen: Chosen, state: BulkState, before: number): boolean {
   if (record === undefined) return true;
-  const { ticket, end, addedAt } = record;
-  const isInState = state === 'waiting' || state === 'delayed' ? end === undefined : end?.state === state;
-  return isInState && ticket.serial === serial && ticket.attempts === attempts && (end?.at ?? addedAt) <= before;
+  const { ticket, end, addedAt, data } = record;
+  const { serial, attempts, dueAt, isDelayed } = chosen.ticket;
+  const hasSameTime = ticket.dueAt === dueAt && ticket.isDelayed === isDelayed;
+  // A waiting job may have been parked or brought back since, but must not have snoozed.
+  const isInState =
+    state === 'waiting' || state === 'delayed'
+      ? end === undefined && (hasSameTime || (state === 'waiting' && !ticket.isDelayed))
+      : end?.state === state;
+  const isUpdated = data !== undefined && chosen.data !== undefined && Buffer.compare(data, chosen.data) !== 0;
+  const isSame = ticket.serial === serial && ticket.attempts === attempts && !isUpdated;
+  return isInState && isSame && (end?.at ?? addedAt) <= before;
 }
 
-/** Yields the tickets in the order of their names, as many as one transaction takes. */
-async function* list(scope: BulkScope, state: BulkState, shelf: Shelf, before: number): AsyncGenerator<Ticket[]> {
+/** Yields the jobs that `where` accepts. It is asked outside of the transactions, which may be planned many times. */
+async function* matching(
+  scope: BulkScope,
+  { state, olderThanMs, where }: Selection,
+  shelf: Shelf,
+  entries: Entry[],
+): AsyncGenerator<Chosen[]> {
+  if (where === undefined) return yield entries;
   const { store, layout, now, signal } = scope;
   const reader = new Reader(store.client, signal);
-  const isTimed = shelf !== 'waiting' && shelf !== 'blocked';
-  const isWanted = (name: string) =>
-    shelf === 'delayed' ? timeOf(name) <= now === (state === 'waiting') : !isTimed || timeOf(name) <= before;
+  for (const group of inSmallGroups(entries)) {
+    const records = await Promise.all(group.map((entry) => readRecord(reader, layout, entry)));
+    yield group.flatMap((entry, index) => {
+      const record = records[index];
+      scope.checkWanted();
+      if (record === undefined || !isAsChosen(record, entry, state, now - olderThanMs)) return [];
+      return where(record, shelf === 'blocked' ? 'waiting' : state) ? [record] : [];
+    });
+  }
+}
+
+/** Yields the state's jobs on one shelf in the order of their names, up to as many as one transaction takes. */
+async function* list(scope: BulkScope, state: BulkState, shelf: Shelf, before: number): AsyncGenerator<Entry[]> {
+  const { store, layout, now, signal } = scope;
+  const reader = new Reader(store.client, signal);
   const folders = layout.foldersOf(shelf);
+  const mayBeParked = shelf === 'delayed' && layout.version > 1;
+  const [sizes, [seats]] = await Promise.all([reader.sizes(folders), reader.sizes(mayBeParked ? [layout.seats] : [])]);
+  const isInState = async ({ ticket, end }: Entry): Promise<boolean> => {
+    if (end !== undefined) return end.at <= before;
+    const isLater = shelf !== 'waiting' && ticket.isDelayed && ticket.dueAt > now;
+    const isDelayed = isLater && !(seats && (await isParkedUnmarked(reader, layout, ticket)));
+    return isDelayed === (state === 'delayed');
+  };
   // Producers may add more quickly than we list, but not in front of the jobs that were there.
-  let left = sum(await reader.sizes(folders));
-  for (let after = ''; left > 0; left -= LISTED_MAX) {
+  for (let [left, after] = [sum(sizes), '']; left > 0; left -= LISTED_MAX) {
     const names = (await listSorted(reader, folders, { count: LISTED_MAX, after })).map(({ name }) => name);
-    const tickets = names.filter(isWanted).flatMap((name) => (isTimed ? readPrefixed(name) : readTicket(name)) ?? []);
-    yield* toGroups(tickets, CHANGES_MAX);
+    const wanted: Entry[] = [];
+    for (const some of inGroups(names)) {
+      const entries = toEntries(some, state);
+      const areInState = await Promise.all(entries.map(isInState));
+      wanted.push(...entries.filter((_, index) => areInState[index]));
+      while (wanted.length >= CHANGES_MAX) yield wanted.splice(0, CHANGES_MAX);
+    }
+    yield wanted;
     after = names.at(-1) ?? after;
   }
 }

@@ -127,6 +127,10 @@ export class JobProducer<T> {
       layout,
       now,
       signal,
+      checkWanted() {
+        signal.throwIfAborted();
+        checkOpen();
+      },
       edit: async (job, edit, series) => {
         checkOpen();
         return await this.#edit(job, edit, signal, series);

@@ -19,6 +19,7 @@ import type { Reader } from '../../requests/reader.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { createOp, type JobLayout, writeOp } from './layout.ts';
 import { decodeRecord } from './record.ts';
+import type { Ticket } from './ticket.ts';
 
 export interface Parked {
   readonly id: string;
@@ -129,6 +130,13 @@ export class KeySeats {
     };
     await Promise.all(this.#seats.map(check));
   }
+}
+
+/** For a delayed ticket. Workers of 0.2.0 mark a job that they park like one that is not due, so only the seats tell. */
+export async function isParkedUnmarked(reader: Reader, layout: JobLayout, ticket: Ticket): Promise<boolean> {
+  if (ticket.key === undefined || !ticket.isDelayed) return false;
+  const { parked } = parse(await reader.data(layout.seatsOf(ticket.key)));
+  return parked?.id === ticket.id && parked.until === ticket.dueAt;
 }
 
 /** What somebody else has written counts nothing. */

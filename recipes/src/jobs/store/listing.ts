@@ -8,7 +8,10 @@ import type { JobLayout } from './layout.ts';
 export interface JobCounts {
   /** They may run now, or wait for an earlier job of their key. */
   readonly waiting: number;
-  /** They wait for the end of their delay, or of the pause after a failed attempt. */
+  /**
+   * They wait for the end of their delay, or of the pause after a failed attempt.
+   * The count also has the next job of each key that is at its limit.
+   */
   readonly delayed: number;
   readonly running: number;
   readonly failed: number;

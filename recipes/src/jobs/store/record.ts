@@ -40,6 +40,8 @@ export interface JobRecord {
   readonly schedule?: { readonly name: string; readonly tick: number } | undefined;
   /** The job's key, while it has a seat there and its ticket has none: see `key-seats.ts`. */
   readonly seat?: string | undefined;
+  /** The job's own `dueAt`. It counts while its ticket has `until` in place of that, because the job was parked. */
+  readonly parked?: { readonly dueAt: number; readonly until: number } | undefined;
   /** It was cancelled while it ran. Whatever ends the run must end it as failed. */
   readonly isCancelled?: true | undefined;
   /** The serial of a job that was cancelled while it ran, and that this one has replaced. That run must store nothing. */
@@ -62,6 +64,9 @@ export interface EarlierEnd extends Pick<JobRecord, 'error' | 'result'> {
 }
 
 export const keyOfRecord = ({ ticket, seat }: JobRecord): string | undefined => ticket.key ?? seat;
+
+export const dueAtOf = ({ ticket, parked }: JobRecord): number =>
+  parked?.until === ticket.dueAt ? parked.dueAt : ticket.dueAt;
 
 export const toTick = ({ schedule }: JobRecord): { readonly name: string; readonly tick: Date } | undefined =>
   schedule && { name: schedule.name, tick: new Date(schedule.tick) };
@@ -104,6 +109,7 @@ export function encodeRecord(record: JobRecord): Uint8Array {
     options: record.options,
     schedule: record.schedule,
     seat: record.seat,
+    parked: record.parked?.until === ticket.dueAt ? record.parked : undefined,
     isCancelled: record.isCancelled,
     cancelledRun: record.cancelledRun,
     ...record.unknown,
@@ -155,6 +161,7 @@ export function decodeRecord(bytes: Buffer, expected?: Ticket): JobRecord | unde
       options: header.options ?? undefined,
       schedule: typeof header.schedule?.name === 'string' ? header.schedule : undefined,
       seat: typeof header.seat === 'string' ? header.seat : undefined,
+      parked: Number.isSafeInteger(header.parked?.dueAt) ? header.parked : undefined,
       isCancelled: header.isCancelled,
       cancelledRun: header.cancelledRun,
       unknown: unknownOf(header),
@@ -166,7 +173,7 @@ export function decodeRecord(bytes: Buffer, expected?: Ticket): JobRecord | unde
 
 const FIELDS: ReadonlySet<string> = new Set([
   ...['ticket', 'addedAt', 'dataBytes', 'worker', 'error', 'crashedInCompany', 'end', 'earlier'],
-  ...['startedAt', 'progress', 'options', 'schedule', 'seat', 'isCancelled', 'cancelledRun', 'left'],
+  ...['startedAt', 'progress', 'options', 'schedule', 'seat', 'parked', 'isCancelled', 'cancelledRun', 'left'],
 ]);
 
 function unknownOf(header: object): object | undefined {

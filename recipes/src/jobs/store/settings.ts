@@ -7,7 +7,7 @@
  * `paused` is 0 or 1, so a full quota refuses neither. Without data the queue is active, and has no limits.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
+import { checkOptionsStrictly, optionNames } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../../call/recipe-arguments.ts';
 
 /**
@@ -55,22 +55,17 @@ const RATE_OPTIONS = optionNames<keyof Rate>({ max: true, perMs: true });
 /** The time between two starts. 0 without a rate. */
 export const intervalMsOf = (rate: Rate | undefined): number => (rate === undefined ? 0 : rate.perMs / rate.max);
 
-/** A copy that has only what was set. @throws InvalidArgumentError */
+/**
+ * A copy that has only what was set. What is left out is lifted, so a misspelt limit must not pass with a warning.
+ * @throws InvalidArgumentError
+ */
 export function checkLimits(limits: JobLimits): JobLimits {
-  checkNames('configure(limits)', limits, LIMITS_OPTIONS);
+  checkOptionsStrictly('configure(limits)', limits, LIMITS_OPTIONS);
   const { rate, perKey } = limits;
-  if (perKey !== undefined) checkNames('perKey', perKey, KEY_OPTIONS);
-  if (rate !== undefined) checkNames('rate', rate, RATE_OPTIONS);
-  if (perKey?.rate !== undefined) checkNames('perKey.rate', perKey.rate, RATE_OPTIONS);
+  if (perKey !== undefined) checkOptionsStrictly('perKey', perKey, KEY_OPTIONS);
+  if (rate !== undefined) checkOptionsStrictly('rate', rate, RATE_OPTIONS);
+  if (perKey?.rate !== undefined) checkOptionsStrictly('perKey.rate', perKey.rate, RATE_OPTIONS);
   return toLimits(limits);
-}
-
-/** What is left out is lifted, so a misspelt limit must not pass with a warning. */
-function checkNames(call: string, given: object, names: ReadonlySet<string>): void {
-  const isObject = typeof given === 'object' && given !== null && !Array.isArray(given);
-  const unknown = isObject ? Object.keys(given).find((name) => !names.has(name)) : undefined;
-  if (unknown === undefined) return checkOptions(call, given, names);
-  throw new InvalidArgumentError(unknown, `${call} knows only ${[...names].join(', ')}`);
 }
 
 function toLimits({ rate, concurrency, perKey }: JobLimits): JobLimits {

@@ -20,7 +20,10 @@ export interface Ticket {
   readonly priority: number;
   /** When the job was added, or its delay or pause ends. By the servers' clock, ms since 1970. */
   readonly dueAt: number;
-  /** Without it, `dueAt` only orders the job, and no clock is asked. */
+  /**
+   * Whether `dueAt` is the job's own time: its delay, pause or tick. Without it, `dueAt` orders the job, or says when a
+   * parked one comes back (`key-seats.ts`).
+   */
   readonly isDelayed: boolean;
   /** The attempts that have ended. */
   readonly attempts: number;
@@ -32,6 +35,8 @@ export interface Ticket {
 
 export const PRIORITY_MAX = 2 ** 21;
 const TIME_DIGITS = 9;
+/** In a name with a time: behind that, the priority with `dueAt`, and the serial. */
+const DELAYED_AT = TIME_DIGITS + 1 + (5 + TIME_DIGITS + 1) + (20 + 1);
 const TICKET = /^([0-9a-z]{5})([0-9a-z]{9})-([0-9a-z]{20})-([01])-(\w+)-(\w+)-(\w+)-(\w+)-/;
 
 const fixed = (value: number, digits: number): string => value.toString(36).padStart(digits, '0');
@@ -82,6 +87,9 @@ export const timeOf = (timedName: string): number => fromBase36(timedName.slice(
 
 /** Reads the ticket from a name with a time or a worker in front. */
 export const readPrefixed = (name: string): Ticket | undefined => readTicket(name.slice(name.indexOf('-') + 1));
+
+/** For a name among the delayed tickets: whether only a limit of its key holds the job back. It is quick, for long lists. */
+export const isParked = (timedName: string): boolean => timedName[DELAYED_AT] === '0';
 
 /** Consecutive jobs of a producer go to consecutive folders, which fills them evenly. */
 export const folderNumberOf = ({ serial }: Ticket, folders: number): number => fromBase36(serial.slice(12)) % folders;

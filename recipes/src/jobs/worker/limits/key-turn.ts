@@ -1,6 +1,6 @@
 /**
  * What the limits for a key ask of a claim. The claim is the one place that obeys them, so they hold for retries, for
- * recovered jobs, and whoever has added the job. One that may not start yet is delayed instead, and no other worker meets it.
+ * recovered jobs, and whoever has added the job. One that may not start yet is parked instead, and no other worker meets it.
  */
 import type { Draft } from '../../store/draft.ts';
 import { type KeySeats, PARKED_MS } from '../../store/key-seats.ts';
@@ -8,7 +8,6 @@ import type { JobLayout } from '../../store/layout.ts';
 import type { Claim, FoundJob } from '../../store/locate.ts';
 import { decodeRecord, type JobRecord, keyOfRecord } from '../../store/record.ts';
 import { intervalMsOf, type KeyLimits } from '../../store/settings.ts';
-import { toTicket } from '../../store/ticket.ts';
 import { LAG_MS } from './rate.ts';
 
 /** A `freeAt` that lies further beyond one interval is from a slower rate, or the servers' clock has stepped back. */
@@ -53,7 +52,7 @@ export class KeyTurn {
     await loadSeats(key);
   }
 
-  /** Delays the job if it may not start. Returns whether it may. */
+  /** Parks the job if it may not start. Returns whether it may. */
   admit(draft: Draft): boolean {
     if (this.#found === undefined) return true;
     const { record, key } = this.#found;
@@ -69,7 +68,7 @@ export class KeyTurn {
     // It may have come back by itself.
     const dueAt = seats.parked?.id === ticket.id ? seats.parked.dueAt : ticket.dueAt;
     if (record.seat === undefined) seats.parked = { id: ticket.id, dueAt, until, byRate: !mustPark || undefined };
-    draft.requeue(job, { ...record, ticket: toTicket({ ...ticket, dueAt: until, isDelayed: true }) });
+    draft.park(job, record, until);
     return false;
   }
 

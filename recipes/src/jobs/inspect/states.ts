@@ -1,0 +1,70 @@
+/** Which tickets make up each state of jobs, and in which order. */
+import type { Shelf } from '../store/layout.ts';
+import { filledFolders } from '../store/listing.ts';
+import { Locator } from '../store/locate.ts';
+import { readTicket } from '../store/ticket.ts';
+import { type Entry, inGroups, inSmallGroups, toEntries } from './entries.ts';
+import type { JobState } from './job-info.ts';
+import { type Section, walk } from './pages.ts';
+import { type Passed, passedIn } from './passed-times.ts';
+import type { Survey } from './survey.ts';
+
+/** Those that a survey for the state must read. */
+export const shelvesOf = (state: JobState): readonly Shelf[] =>
+  state === 'running' ? [] : state === 'waiting' ? ['waiting', 'delayed'] : [state];
+
+/** Later jobs of the state are absent, although their znodes may linger. */
+export const keptCountOf = ({ keep }: Survey, state: JobState): number =>
+  state === 'done' || state === 'failed' ? keep[state].count : Number.POSITIVE_INFINITY;
+
+/** The delayed jobs that are due, and that no worker is there to move. */
+export const dueIn = (survey: Survey): Promise<Passed> =>
+  passedIn(survey, survey.hasWorkers ? [] : survey.folders.delayed, survey.now);
+
+export async function listRunning({ reader, layout }: Survey): Promise<Entry[]> {
+  const claims = [...(await new Locator(reader, layout).claims()).values()];
+  return claims
+    .sort((a, b) => (a.ticket.name < b.ticket.name ? -1 : 1))
+    .map((claim) => ({ ticket: claim.ticket, claim }));
+}
+
+/** Yields all jobs of the state, as many as may be read at once. */
+export async function* walkState(survey: Survey, state: JobState): AsyncGenerator<Entry[]> {
+  if (state === 'running') return yield* inSmallGroups(await listRunning(survey));
+  let left = keptCountOf(survey, state);
+  for await (const names of walk(survey.reader, sectionsOf(survey, state))) {
+    for (const some of inGroups(names.slice(0, left))) yield* inSmallGroups(toEntries(some, state));
+    left -= names.length;
+    if (left <= 0) return;
+  }
+}
+
+export function sectionsOf(survey: Survey, state: Exclude<JobState, 'running'>): AsyncIterable<Section> | Section[] {
+  const { folders, keep, hasWorkers, now } = survey;
+  const after = (time: number) => ({ side: 'after', time }) as const;
+  if (state === 'waiting') return waitingSections(survey);
+  if (state === 'delayed')
+    return [{ folders: folders.delayed, order: 'time', parked: 'none', cut: hasWorkers ? undefined : after(now) }];
+  return [{ folders: folders[state], order: 'newest', cut: after(now - keep[state].ageMs) }];
+}
+
+/** The jobs that may run, the parked ones, and those behind their key. A later section is read only if the page reaches it. */
+async function* waitingSections(survey: Survey): AsyncGenerator<Section> {
+  const { reader, layout, folders, now } = survey;
+  const due = await dueIn(survey);
+  yield {
+    folders: [...folders.waiting, ...due.folders],
+    order: 'ticket',
+    parked: 'none',
+    cut: { side: 'upTo', time: now },
+  };
+  const [blocked, claims, [seats]] = await Promise.all([
+    filledFolders(reader, layout.foldersOf('blocked')),
+    new Locator(reader, layout).claims(),
+    reader.sizes(layout.version > 1 && folders.delayed.length > 0 ? [layout.seats] : []),
+  ]);
+  yield { folders: seats ? folders.delayed : [], order: 'ticket', parked: 'only' };
+  // A job that was replaced while it ran counts as running.
+  const has = (name: string) => claims.has(readTicket(name)?.id ?? '');
+  yield { folders: blocked, order: 'ticket', except: claims.size === 0 ? undefined : { count: claims.size, has } };
+}
