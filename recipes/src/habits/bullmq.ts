@@ -9,7 +9,9 @@ const NO_FLOWS = 'there are no flows: a job adds the next ones with job.followUp
 const NO_LOGS = 'jobs have no logs: use your logger, or job.progress(value)';
 const NO_RENEWAL = 'a job is held for as long as the session lives, so nothing is renewed';
 const REPEAT = 'call queue.setSchedule(name, { cron, timeZone }, data), or the same with { everyMs }';
-const RATE = 'call queue.configure({ rate: { max, perMs } })';
+const ALL_LIMITS = 'in one call with all other limits, because each call replaces them';
+const RATE = `call queue.configure({ rate: { max, perMs, burst } }), ${ALL_LIMITS}`;
+const CONCURRENCY = `call queue.configure({ concurrency }), ${ALL_LIMITS}`;
 const METRICS = "call collectMetrics() of 'curator-ts/prom-client' or 'curator-ts/opentelemetry'";
 const TRACES = "call collectSpans() of 'curator-ts/opentelemetry', and wrap the serializer in withTrace()";
 const JOIN = "pass { id, ifKnown: 'join' } to add(), or ifKnown: 'replace' to keep the latest data";
@@ -43,7 +45,7 @@ export const QUEUE_HABITS = habits({
   name: 'the path names a queue',
   defaultJobOptions: 'pass attempts and retryPauseMs to work(), and keepDone and keepFailed to new JobQueue()',
   'attempts retryPauseMs jitter': PER_JOB,
-  concurrency: 'pass it to work(), or for all workers together to queue.configure()',
+  concurrency: `pass it to work(), or for all workers together ${CONCURRENCY}`,
   processors: 'call queue.work(handler)',
 });
 
@@ -79,7 +81,7 @@ const JOB = {
   'deduplication debounce': JOIN,
   'repeat repeatJobKey prevMillis': REPEAT,
   lifo: 'jobs of one priority run oldest first: pass a lower priority, such as -1, to go ahead',
-  group: 'write key: the jobs of one key run in order, and queue.configure({ perKey }) limits them',
+  group: `write key: its jobs run in order. To limit them, call queue.configure({ perKey }), ${ALL_LIMITS}`,
   'parent failParentOnFailure continueParentOnFailure ignoreDependencyOnFailure removeDependencyOnFailure': NO_FLOWS,
   timestamp: "the servers' clock sets addedAt: put your own time into the data",
   keepLogs: NO_LOGS,
@@ -175,7 +177,7 @@ export const QUEUE_MEMBERS = habits({
   upsertJobScheduler: REPEAT,
   'removeJobScheduler removeRepeatable removeRepeatableByKey': 'call queue.removeSchedule(name)',
   'getJobScheduler getJobSchedulers getJobSchedulersCount getRepeatableJobs': 'call queue.getSchedules()',
-  setGlobalConcurrency: 'call queue.configure({ concurrency })',
+  setGlobalConcurrency: CONCURRENCY,
   setGlobalRateLimit: RATE,
   'removeGlobalConcurrency removeGlobalRateLimit': 'call queue.configure(limits) without that limit',
   'getGlobalConcurrency getGlobalRateLimit getRateLimitTtl isMaxed': 'queue.getLimits() gives the limits',
@@ -199,7 +201,7 @@ export const WORKER_MEMBERS = habits({
   'cancelJob cancelAllJobs': 'call queue.cancel(id)',
   rateLimit: 'throw job.snooze(ms), or call queue.pause()',
   getNextJob: 'loop over queue.consume()',
-  concurrency: 'pass it to work(), or call queue.configure({ concurrency })',
+  concurrency: `pass it to work(), or ${CONCURRENCY}`,
 });
 
 const stored = (field: string): string => `call queue.getJob(job.id), and read its ${field}`;
@@ -215,7 +217,6 @@ const ANY_JOB = {
   'failedReason stacktrace': stored('error'),
   stalledCounter: stored('crashes'),
   'waitUntilFinished finished returnvalue': 'await queue.result(job.id), or result() of what add() resolves to',
-  'updateData changeDelay changePriority': REPLACE,
   remove: 'call queue.remove(job.id), or queue.cancel(job.id) if it runs',
   retry: 'call queue.retry(job.id)',
   promote: 'call queue.promote(job.id)',
@@ -227,6 +228,7 @@ const ANY_JOB = {
 
 export const ADDED_JOB_MEMBERS = habits({
   ...ANY_JOB,
+  'updateData changeDelay changePriority': REPLACE,
   data: stored('data'),
   'attemptsMade attemptsStarted': stored('attempts'),
 });
@@ -235,7 +237,9 @@ export const RUNNING_JOB_MEMBERS = habits({
   ...ANY_JOB,
   attemptsMade: 'read job.attempt, which counts from 1 and not from 0',
   attemptsStarted: 'read job.attempt',
-  'moveToDelayed moveToWait': 'throw job.snooze(ms), which takes a pause and not a time',
+  updateData: 'await job.update(data)',
+  changePriority: 'a running job keeps its priority: pass another to job.followUp(queue, data, { priority })',
+  'moveToDelayed moveToWait changeDelay': 'throw job.snooze(ms), which takes a pause and not a time',
   moveToCompleted: 'return the result; in a loop over consume(), call job.complete(result)',
   moveToFailed: 'throw the error; in a loop over consume(), call job.fail(error)',
   discard: 'throw an UnrecoverableError',

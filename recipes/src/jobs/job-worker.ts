@@ -23,6 +23,7 @@ import { Claimer } from './worker/claim/claimer.ts';
 import { SetAside } from './worker/claim/set-aside.ts';
 import { Lanes } from './worker/lanes.ts';
 import { Rate } from './worker/limits/rate.ts';
+import { SavedStarts } from './worker/limits/saved-starts.ts';
 import { Slots } from './worker/limits/slots.ts';
 import { Membership } from './worker/membership.ts';
 import { Changeover } from './worker/offers/changeover.ts';
@@ -159,6 +160,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
       lanes,
       aside: new SetAside(client, layout, this.#tasks.wakerOf('aside'), onStepDue),
       rate: new Rate(scope, this.#tasks.wakerOf('rate')),
+      saved: new SavedStarts(scope),
       slots: new Slots(scope, this.#tasks.wakerOf('slots')),
       quota: new WorkerQuota({ ...scope, report: store.report, onShed: (): void => maintenance.hurryRepair() }),
     };
@@ -190,7 +192,7 @@ export class JobWorker<T, Result> implements Supply<RunningJob<T, Result>> {
 
   async #followQueue({ roster, tickets, maintenance }: Parts<T, Result>): Promise<Next<never>> {
     if (roster.isOutdated) {
-      await roster.refresh(this.#store.report);
+      await roster.refresh(this.#store);
       maintenance.onRosterChange();
     }
     if (roster.rank >= 0) return await tickets.step();

@@ -35,20 +35,25 @@ export class Delays {
   readonly #scope: MaintenanceScope;
   readonly #standby: Standby;
   readonly #index: TicketIndex;
+  #hasTenants = false;
 
-  constructor(scope: MaintenanceScope, standby: Standby, wake: () => void) {
+  constructor(scope: MaintenanceScope, standby: Standby, wake: () => void, onName?: TicketIndex['onName']) {
     this.#scope = scope;
     this.#standby = standby;
     this.#index = new TicketIndex(scope.client, scope.layout, 'delayed', (folder) => {
       if (folder !== undefined) standby.noteArrival();
       wake();
     });
+    this.#index.onName = onName;
     standby.onStandbyChange = wake;
   }
 
   async step(): Promise<Next<never>> {
     const { roster, commits } = this.#scope;
     const index = this.#index;
+    // Jobs that were delayed before may hold their keys.
+    if (roster.hasTenants && !this.#hasTenants) index.outdate();
+    this.#hasTenants = roster.hasTenants;
     await index.follow(isAmongFirst(roster) || (await this.#standsBy()) ? index.folders : []);
     if (await index.listSome()) return AGAIN;
     const first = this.#first;

@@ -1,4 +1,5 @@
 /** One worker's part in the maintenance of its queue: the list of the tasks. */
+
 import type { CommitsOptions } from '../store/commits.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { Ended, Keep } from '../store/keep.ts';
@@ -11,6 +12,7 @@ import { Retention } from './retention.ts';
 import { type MaintenanceScope, maintenanceCommits } from './scope.ts';
 import { SeatsSweep } from './seats-sweep.ts';
 import { TaskRunner } from './task-runner.ts';
+import { Tenants } from './tenants.ts';
 
 export interface MaintenanceOptions extends Omit<MaintenanceScope, 'commits'> {
   readonly store: Pick<JobStore<unknown>, 'readAndRestore' | 'onOutcome'>;
@@ -25,7 +27,7 @@ export interface MaintenanceOptions extends Omit<MaintenanceScope, 'commits'> {
 
 export class Maintenance {
   readonly #options: MaintenanceOptions;
-  readonly #runner: TaskRunner<'delays' | 'recovery' | 'cancels' | 'seats' | 'retention' | 'repair'>;
+  readonly #runner: TaskRunner<'delays' | 'tenants' | 'recovery' | 'cancels' | 'seats' | 'retention' | 'repair'>;
   /** It exists before the start, because a worker may shed tickets in order to join. */
   readonly #repair: Repair;
 
@@ -40,8 +42,10 @@ export class Maintenance {
     const { client, layout, roster, signal, store, mend, keep, outages, standby, cancel } = this.#options;
     const runner = this.#runner;
     const scope = { client, layout, roster, signal, commits: maintenanceCommits(client, layout, mend) };
+    const tenants = new Tenants(scope, runner.wakerOf('tenants'));
     const tasks = {
-      delays: new Delays(scope, standby, runner.wakerOf('delays')),
+      delays: new Delays(scope, standby, runner.wakerOf('delays'), tenants.onDelayed),
+      tenants,
       recovery: new Recovery(scope, outages, (record) => store.onOutcome(record, undefined)),
       cancels: new Cancels(scope, cancel, runner.wakerOf('cancels')),
       seats: new SeatsSweep(scope, runner.wakerOf('seats')),

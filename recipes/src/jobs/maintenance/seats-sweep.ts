@@ -1,15 +1,20 @@
 /**
  * Removes what the limits have counted for keys that are no longer used. A rate must remember a key's last start beyond its
  * last job, and no job is left to delete that. The first worker does it. When the limits change, it also brings back the
- * jobs that the former ones have parked.
+ * jobs that the former ones have parked, and frees the seats of tenants' jobs that have begun a pause under them.
  */
+
 import { fromZnodeName } from '../../children/znode-names.ts';
 import { toGroups } from '../../requests/batches.ts';
+import { Reader } from '../../requests/reader.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, pollUntil, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
 import type { Draft } from '../store/draft.ts';
+import type { KeySeats } from '../store/key-seats.ts';
+import { Locator } from '../store/locate.ts';
 import type { MaintenanceScope } from './scope.ts';
+import { stepAside } from './tenants.ts';
 
 const INTERVAL_MS = 30_000;
 /** Many keys are read less often. */
@@ -38,8 +43,13 @@ export class SeatsSweep {
     const { seats } = layout;
     const names = await this.#watches.children(seats);
     const keys = names.flatMap((name) => fromZnodeName(name) ?? []);
-    for (const group of toGroups(keys, CHANGES_MAX))
-      await Promise.all(group.map((key) => this.#tidy(key, hasNewLimits)));
+    const claims =
+      roster.hasTenants && keys.length > 0 ? await new Locator(new Reader(client), layout).claims() : undefined;
+    for (const group of toGroups(keys, CHANGES_MAX)) {
+      const swept = await Promise.all(group.map((key) => this.#tidy(key, hasNewLimits)));
+      const pausing = claims ? swept.flatMap(({ seats }) => seats.filter((id) => !claims.has(id))) : [];
+      await Promise.all(pausing.map((id) => stepAside(this.#scope, { id, kib: 0 })));
+    }
     this.#sweptUnder = limits;
     if (names.length === 0) return SLEEP;
     const intervalMs = Math.max(INTERVAL_MS, names.length * INTERVAL_MS_PER_KEY);
@@ -52,9 +62,13 @@ export class SeatsSweep {
   }
 
   /** Seats that a transaction has touched are deleted if they count nothing any more. */
-  #tidy(key: string, hasNewLimits: boolean): Promise<unknown> {
+  #tidy(key: string, hasNewLimits: boolean): Promise<KeySeats> {
     const { layout, commits, signal } = this.#scope;
-    const apply = (draft: Draft) => draft.seatsOf(layout, key).sweep(hasNewLimits);
+    const apply = (draft: Draft) => {
+      const seats = draft.seatsOf(layout, key);
+      seats.sweep(hasNewLimits);
+      return seats;
+    };
     return commits.commit({ signal, needsTime: true, mayBePassed: true, apply });
   }
 }

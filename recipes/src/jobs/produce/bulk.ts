@@ -18,6 +18,7 @@ import { listSorted, sum } from '../store/listing.ts';
 import type { JobRecord } from '../store/record.ts';
 import { isTick } from '../store/stored-schedule.ts';
 import type { Ticket } from '../store/ticket.ts';
+import { isDue } from '../store/ticket.ts';
 import { type Edit, remove, runAgain } from './edits.ts';
 
 export type BulkState = 'waiting' | 'delayed' | 'failed' | 'done';
@@ -145,7 +146,7 @@ async function* list(scope: BulkScope, state: BulkState, shelf: Shelf, before: n
   const [sizes, [seats]] = await Promise.all([reader.sizes(folders), reader.sizes(mayBeParked ? [layout.seats] : [])]);
   const isInState = async ({ ticket, end }: Entry): Promise<boolean> => {
     if (end !== undefined) return end.at <= before;
-    const isLater = shelf !== 'waiting' && ticket.isDelayed && ticket.dueAt > now;
+    const isLater = shelf !== 'waiting' && !isDue(ticket, now);
     const isDelayed = isLater && !(seats && (await isParkedUnmarked(reader, layout, ticket)));
     return isDelayed === (state === 'delayed');
   };

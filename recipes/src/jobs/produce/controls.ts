@@ -1,16 +1,21 @@
 /** Changes what the workers of a queue obey: the pause, and the limits. Each change can be repeated without harm. */
+
 import { hasCode } from 'zookeeper-client-ts';
 import { atExactVersion, tryTransaction } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { Reader } from '../../requests/reader.ts';
 import { takeTurn } from '../../waiting/take-turn.ts';
+import { LATEST_WORKER_MARK, wouldDisobey } from '../store/extension.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { createOp, deleteOp, type JobLayout, writeOp } from '../store/layout.ts';
+import { warnOfLifted } from '../store/lifted-limits.ts';
 import {
+  burstMsOf,
   changeSettings,
   decodeSettings,
   intervalMsOf,
   type JobLimits,
+  laterNames,
   NO_LIMITS,
   type Settings,
 } from '../store/settings.ts';
@@ -59,13 +64,15 @@ async function setFlag(
 
 async function write(
   { client }: Store,
-  { settings: path, rate }: JobLayout,
+  layout: JobLayout,
   change: Partial<Settings>,
   signal: AbortSignal,
 ): Promise<boolean> {
+  const path = layout.settings;
+  const reader = new Reader(client, signal);
   // A change that writes nothing is not checked by the server, so its read must be current.
   await client.sync(path, { signal });
-  const znode = await new Reader(client, signal).data(path);
+  const znode = await reader.data(path);
   if (znode === undefined) return false;
   const text = znode.data.toString();
   const before = decodeSettings(text);
@@ -73,12 +80,25 @@ async function write(
     throw new RecipeStateError(`${path} holds no settings of a job queue: call configure() to set them anew`, { path });
   const next = changeSettings(text, change);
   if (next === text) return true;
-  // The starts that were booked are counted in the old interval.
-  const hasOtherRate = change.limits && intervalMsOf(change.limits.rate) !== intervalMsOf(before?.limits.rate);
+  const was = before?.limits ?? NO_LIMITS;
+  const { limits = was } = change;
+  if (laterNames(was).length === 0) await checkWorkers(reader, layout, laterNames(limits));
   const ops = [atExactVersion(writeOp(path, next, znode.stat.version))];
-  const outcome = await tryTransaction(client, hasOtherRate ? [...ops, deleteOp(rate), createOp(rate)] : ops, {
-    signal,
-  });
+  // The starts that were booked are counted in the old interval.
+  if ([intervalMsOf, burstMsOf].some((msOf) => msOf(limits.rate) !== msOf(was.rate)))
+    ops.push(deleteOp(layout.rate), createOp(layout.rate));
+  if (limits.perKey?.ordered !== was.perKey?.ordered) ops.push(writeOp(layout.seats, 'unordered'));
+  const outcome = await tryTransaction(client, ops, { signal });
   if (outcome.kind === 'refused' && !hasCode(outcome.error, 'NO_NODE', 'BAD_VERSION')) throw outcome.error;
+  // Whoever passes no limit at all means to lift them.
+  if (outcome.kind === 'applied' && limits !== NO_LIMITS)
+    warnOfLifted({ client, path: layout.path }, was, limits, 'this call of configure() replaces all limits');
   return outcome.kind === 'applied';
+}
+
+/** One that joins after this list can't read the new settings. @throws RecipeStateError */
+async function checkWorkers(reader: Reader, layout: JobLayout, features: readonly string[]): Promise<void> {
+  if (features.length === 0) return;
+  const earlier = (await reader.children(layout.workers)).filter((name) => !name.endsWith(LATEST_WORKER_MARK));
+  if (earlier.length > 0) throw await wouldDisobey(reader, layout, features.join(' and '), earlier);
 }

@@ -70,7 +70,7 @@ export function cancel(
       gone.add(claim.worker);
     };
   if (record.isCancelled) return true;
-  draft.markCancelled(job, record, claim);
+  draft.amend(job, { ...record, isCancelled: true }, claim);
   draft.ops.push(createOp(`${layout.cancels}/${claim.worker}-${claim.ticket.name}-${store.serials.next()}`));
   return true;
 }

@@ -8,7 +8,8 @@
  * seat is parked among the delayed jobs, and the transaction that frees one brings it back.
  *
  * What must always hold:
- * - A job is listed here exactly while its record names the key as its `seat`: from its first start to its end.
+ * - A job is listed here from its first start to its end, and its record names the key as its `seat`. A tenant's job that is
+ *   not due is not listed, although its record names the key (`maintenance/tenants.ts`).
  * - Only the key's holder adds a seat. Every write requires the version that was read.
  * - Only the sweep deletes a znode that has a `freeAt`. Otherwise one could be made anew, and reach the version at which a
  *   sweep that was held up deletes it.
@@ -48,7 +49,7 @@ export const PARKED_MS = 300_000;
 const RECENT_MS = 1_000;
 
 export class KeySeats {
-  /** The earliest time of the key's next start, by the servers' clock. */
+  /** The earliest time of the key's next start, by the servers' clock. A burst may come before it. */
   freeAt: number | undefined;
   parked: Parked | undefined;
   readonly path: string;
@@ -115,7 +116,7 @@ export class KeySeats {
   }
 
   get #unparks(): boolean {
-    return this.#sweep?.hasNewLimits || (this.#leaving.size > 0 && !this.parked?.byRate);
+    return this.#sweep?.hasNewLimits || (this.seats.length < this.#seats.length && !this.parked?.byRate);
   }
 
   async #load({ reader, time }: Pick<SeatsScope, 'reader' | 'time'>): Promise<void> {

@@ -10,7 +10,7 @@
 import type { ZnodeData } from 'zookeeper-client-ts';
 import type { OwnPolicy } from '../../work/job-policy.ts';
 import type { JobFailure } from '../../work/stored-failure.ts';
-import { readTicket, type Ticket } from './ticket.ts';
+import { readTicket, type Ticket, toTicket } from './ticket.ts';
 
 export interface JobRecord {
   readonly ticket: Ticket;
@@ -38,7 +38,7 @@ export interface JobRecord {
   readonly options?: OwnPolicy | undefined;
   /** For a job of a stored schedule. */
   readonly schedule?: { readonly name: string; readonly tick: number } | undefined;
-  /** The job's key, while it has a seat there and its ticket has none: see `key-seats.ts`. */
+  /** The job's key, while its ticket has none: it has a seat there (`key-seats.ts`), or has stepped aside until it is due. */
   readonly seat?: string | undefined;
   /** The job's own `dueAt`. It counts while its ticket has `until` in place of that, because the job was parked. */
   readonly parked?: { readonly dueAt: number; readonly until: number } | undefined;
@@ -64,6 +64,20 @@ export interface EarlierEnd extends Pick<JobRecord, 'error' | 'result'> {
 }
 
 export const keyOfRecord = ({ ticket, seat }: JobRecord): string | undefined => ticket.key ?? seat;
+
+/** The job outside the line of its key. */
+export const withoutKey = (record: JobRecord): JobRecord => ({
+  ...record,
+  ticket: toTicket({ ...record.ticket, key: undefined }),
+  seat: keyOfRecord(record),
+});
+
+/** The ticket of a running job keeps its name, so an update of the data shows in it only after the run. */
+export function withSize(record: JobRecord): JobRecord {
+  const { ticket, data } = record;
+  const kib = data === undefined ? ticket.kib : data.length >> 10;
+  return kib === ticket.kib ? record : { ...record, ticket: toTicket({ ...ticket, kib }) };
+}
 
 export const dueAtOf = ({ ticket, parked }: JobRecord): number =>
   parked?.until === ticket.dueAt ? parked.dueAt : ticket.dueAt;

@@ -4,14 +4,15 @@
  *
  *     layout-2/settings      {"paused":0,"limits":{"rate":{"max":100,"perMs":1000},"concurrency":20,"perKey":{…}}}
  *
- * `paused` is 0 or 1, so a full quota refuses neither. Without data the queue is active, and has no limits.
+ * `paused` is one digit, so a full quota refuses no change of it: 0 or 1, or 2 or 3 beside limits that workers of 0.2.0 would
+ * disobey. They can't read that, and start no job. Without data the queue is active, and has no limits.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptionsStrictly, optionNames } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../../call/recipe-arguments.ts';
 
 /**
- * At most `max` starts in `perMs`. They are spaced evenly, so an idle queue saves up none.
+ * `max` starts in `perMs`, spaced evenly.
  * @inline
  */
 export interface Rate {
@@ -19,6 +20,11 @@ export interface Rate {
   readonly max: number;
   /** 1 ms to 31 days. */
   readonly perMs: number;
+  /**
+   * So many jobs may start at once, if their starts were saved up in a quiet time: 1 by default, 1,000,000 at most. One span
+   * of `perMs` can then have `max + burst` starts.
+   */
+  readonly burst?: number | undefined;
 }
 
 /** @inline */
@@ -29,6 +35,11 @@ export interface KeyLimits {
   readonly rate?: Rate | undefined;
   /** Keys take turns: a job counts as new when the one before it lets go of the key. Priorities still come first. */
   readonly fair?: boolean | undefined;
+  /**
+   * `false` suits keys that are tenants: a job that is delayed, or pauses between attempts, takes no place and holds up no
+   * other job. It joins the line of its key when it is due.
+   */
+  readonly ordered?: boolean | undefined;
 }
 
 /** The limits of a queue, for all its workers together. */
@@ -49,11 +60,29 @@ export interface Settings {
 export const NO_LIMITS: JobLimits = {};
 const PER_MS_MAX = 31 * 86_400_000;
 const LIMITS_OPTIONS = optionNames<keyof JobLimits>({ rate: true, concurrency: true, perKey: true });
-const KEY_OPTIONS = optionNames<keyof KeyLimits>({ concurrency: true, rate: true, fair: 'flag' });
-const RATE_OPTIONS = optionNames<keyof Rate>({ max: true, perMs: true });
+const KEY_OPTIONS = optionNames<keyof KeyLimits>({ concurrency: true, rate: true, fair: 'flag', ordered: 'flag' });
+const RATE_OPTIONS = optionNames<keyof Rate>({ max: true, perMs: true, burst: true });
+
+export const hasTenants = ({ perKey }: JobLimits): boolean => perKey?.ordered === false;
 
 /** The time between two starts. 0 without a rate. */
 export const intervalMsOf = (rate: Rate | undefined): number => (rate === undefined ? 0 : rate.perMs / rate.max);
+
+/** How long before its time a start may happen. */
+export const burstMsOf = (rate: Rate | undefined): number => ((rate?.burst ?? 1) - 1) * intervalMsOf(rate);
+
+/** The names of what is set, as a program writes them. */
+function namesOf({ rate, concurrency, perKey = {} }: JobLimits): string[] {
+  const ofKey = { ...perKey, 'rate.burst': perKey.rate?.burst };
+  const set = (fields: object) => Object.keys(withoutUnset(fields) ?? {});
+  return [...set({ rate, 'rate.burst': rate?.burst, concurrency }), ...set(ofKey).map((name) => `perKey.${name}`)];
+}
+
+export const liftedNames = (before: JobLimits, after: JobLimits): string[] =>
+  namesOf(before).filter((name) => !namesOf(after).includes(name));
+
+/** Those that workers of 0.2.0 would disobey. */
+export const laterNames = (limits: JobLimits): string[] => namesOf(limits).filter((name) => /burst|ordered/.test(name));
 
 /**
  * A copy that has only what was set. What is left out is lifted, so a misspelt limit must not pass with a warning.
@@ -73,6 +102,7 @@ function toLimits({ rate, concurrency, perKey }: JobLimits): JobLimits {
     concurrency: toConcurrency('perKey.concurrency', perKey?.concurrency, 256),
     rate: toRate('perKey.rate', perKey?.rate),
     fair: perKey?.fair ? true : undefined,
+    ordered: (perKey?.ordered ?? true) ? undefined : false,
   });
   const isUnlimited = concurrency === Number.POSITIVE_INFINITY;
   const all = {
@@ -85,10 +115,11 @@ function toLimits({ rate, concurrency, perKey }: JobLimits): JobLimits {
 
 function toRate(argument: string, rate: Rate | undefined): Rate | undefined {
   if (rate === undefined) return undefined;
-  const { max, perMs } = rate;
+  const { max, perMs, burst = 1 } = rate;
   checkWhole(`${argument}.max`, max, { min: 1, max: 1_000_000 });
   checkWhole(`${argument}.perMs`, perMs, { min: 1, max: PER_MS_MAX });
-  return { max, perMs };
+  checkWhole(`${argument}.burst`, burst, { min: 1, max: 1_000_000 });
+  return burst === 1 ? { max, perMs } : { max, perMs, burst };
 }
 
 function toConcurrency(argument: string, value: number | undefined, max: number): number | undefined {
@@ -106,7 +137,7 @@ function withoutUnset<Fields extends object>(fields: Fields): Partial<Fields> | 
 export function decodeSettings(text: string): Settings | undefined {
   try {
     const { paused, limits = NO_LIMITS } = text === '' ? { paused: 0 } : JSON.parse(text);
-    return paused === 0 || paused === 1 ? { isPaused: paused === 1, limits: toLimits(limits) } : undefined;
+    return [0, 1, 2, 3].includes(paused) ? { isPaused: paused % 2 === 1, limits: toLimits(limits) } : undefined;
   } catch {
     return undefined;
   }
@@ -114,6 +145,9 @@ export function decodeSettings(text: string): Settings | undefined {
 
 /** The text after a change. It keeps the fields of later versions. */
 export function changeSettings(text: string, { isPaused, limits }: Partial<Settings>): string {
-  const stored = text === '' || decodeSettings(text) === undefined ? { paused: 0 } : JSON.parse(text);
-  return JSON.stringify({ ...stored, paused: Number(isPaused ?? stored.paused), limits: limits ?? stored.limits });
+  const before = decodeSettings(text);
+  const stored = text === '' || before === undefined ? { paused: 0 } : JSON.parse(text);
+  const barsEarlier = laterNames(limits ?? before?.limits ?? NO_LIMITS).length > 0;
+  const paused = Number(isPaused ?? before?.isPaused ?? false) + (barsEarlier ? 2 : 0);
+  return JSON.stringify({ ...stored, paused, limits: limits ?? stored.limits });
 }

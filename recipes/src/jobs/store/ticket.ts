@@ -7,8 +7,8 @@
  * Numbers are in base 36. `priority` has 5 digits and is raised by 2^21, and `dueAt` has 9. `key` and `id` are escaped
  * like the names of locks. An id that equals the serial is left out.
  *
- * What must always hold: no two runs of a job have the same ticket, unless the first was given back untouched. So a
- * transaction that deletes a ticket proves that the job is still as it was read.
+ * What must always hold: no two runs of a job have the same ticket, unless the first was given back. So a transaction
+ * that deletes a ticket proves that the job is still as it was read, but for an update of its data.
  */
 import { fromZnodeName, toZnodeName } from '../../children/znode-names.ts';
 
@@ -79,6 +79,9 @@ export function readTicket(name: string): Ticket | undefined {
     key: idAt === length ? undefined : fromZnodeName(name.slice(length, idAt)),
   };
 }
+
+/** Whether the job's own time has come. */
+export const isDue = ({ isDelayed, dueAt }: Ticket, now: number): boolean => !isDelayed || dueAt <= now;
 
 /** The name of a delayed or finished ticket. Such names sort by their time. */
 export const withTime = (time: number, { name }: Ticket): string => `${fixed(time, TIME_DIGITS)}-${name}`;

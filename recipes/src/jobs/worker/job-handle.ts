@@ -2,20 +2,21 @@
 import type { CallLimit } from '../../call/limited-call.ts';
 import { RUNNING_JOB_MEMBERS } from '../../habits/bullmq.ts';
 import { addAnswers } from '../../habits/missing-members.ts';
-import type { ActiveJob, HeldJob, Job } from './job.ts';
+import type { ActiveJob, HeldJob, Job, ResumableJob } from './job.ts';
 
 /** What stands behind the handle. */
 export interface Attempt<Result>
   extends Pick<ActiveJob<unknown>, 'signal' | 'followUp' | 'write' | 'progress' | 'snooze'> {
+  update(data: unknown): Promise<void>;
   complete(result: Result): Promise<void>;
   fail(error: unknown): Promise<void>;
   release(): Promise<void>;
   limit(method: string, options: CallLimit | undefined, settled: Promise<void>): Promise<void>;
 }
 
-export class JobHandle<T, Result> implements HeldJob<T, Result>, ActiveJob<T> {
+export class JobHandle<T, Result> implements HeldJob<T, Result>, ResumableJob<T> {
   readonly id: string;
-  readonly data: T;
+  data: T;
   readonly key: string | undefined;
   readonly attempt: number;
   readonly token: bigint;
@@ -51,6 +52,12 @@ export class JobHandle<T, Result> implements HeldJob<T, Result>, ActiveJob<T> {
   readonly write: Job<T>['write'] = (ops) => this.#of.write(ops);
   readonly progress: ActiveJob<T>['progress'] = (value) => this.#of.progress(value);
   readonly snooze: ActiveJob<T>['snooze'] = (pauseMs) => this.#of.snooze(pauseMs);
+  readonly update: ResumableJob<T>['update'] = (data, options) => {
+    const updated = this.#of.update(data).then(() => {
+      this.data = data;
+    });
+    return this.#of.limit('update', options, updated);
+  };
   readonly complete = (result: Result, options?: CallLimit) =>
     this.#of.limit('complete', options, this.#of.complete(result));
   readonly fail = (error: unknown, options?: CallLimit) => this.#of.limit('fail', options, this.#of.fail(error));

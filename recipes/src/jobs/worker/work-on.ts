@@ -4,14 +4,14 @@ import { callHandler } from 'zookeeper-client-ts/internal';
 import { isInterruption } from '../../ownership/ownership.ts';
 import { isStoppedByDrain } from '../../work/draining.ts';
 import type { Handled } from '../../work/message-loop.ts';
-import type { ActiveJob } from './job.ts';
+import type { ResumableJob } from './job.ts';
 import type { RunningJob } from './running-job.ts';
 
 /**
  * Does a job. What it returns is the job's result. If it throws, the attempt has failed.
  * @inline
  */
-export type JobHandler<T, Result> = (job: ActiveJob<T>) => Result | PromiseLike<Result>;
+export type JobHandler<T, Result> = (job: ResumableJob<T>) => Result | PromiseLike<Result>;
 
 /** Resolves when the call is over, or when its job was taken away. Never rejects. */
 export function workOn<T, Result>(

@@ -12,8 +12,12 @@ import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-cl
 import { RecipeStateError } from '../../../lifecycle/recipe-state.ts';
 import { listExisting } from '../../../requests/listing.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
+import type { JobStore } from '../../store/job-store.ts';
 import { type JobLayout, unchangedOp } from '../../store/layout.ts';
-import { decodeSettings, type JobLimits, NO_LIMITS } from '../../store/settings.ts';
+import { noteObeyed } from '../../store/lifted-limits.ts';
+import { decodeSettings, hasTenants, type JobLimits, NO_LIMITS } from '../../store/settings.ts';
+
+type Store = Pick<JobStore<unknown>, 'client' | 'path' | 'report'>;
 
 /** Those that do the maintenance, and the next ones, which stand by. */
 const FRONT = 5;
@@ -31,6 +35,8 @@ export class Roster {
   /** Whether the queue has layout 2. */
   isExtended: boolean;
   limits: JobLimits = NO_LIMITS;
+  /** Whether keys have no order, or once had none. A job whose ticket has no key may then have to join a line. */
+  hadTenants = false;
   /** The server refuses it unless the pause and the limits are as we know them. Other settings have another object. */
   gate: TransactionOp;
   readonly #client: CuratorFramework;
@@ -54,12 +60,16 @@ export class Roster {
     return this.#needsList || !this.#watches.has(this.#gatePath);
   }
 
+  get hasTenants(): boolean {
+    return hasTenants(this.limits);
+  }
+
   get isInFront(): boolean {
     return this.rank < FRONT;
   }
 
-  /** Reads what has changed. @param report receives the error if the settings are unreadable */
-  async refresh(report: (error: unknown) => void): Promise<void> {
+  /** Reads what has changed. */
+  async refresh(store: Store): Promise<void> {
     const { active, settings } = this.#layout;
     const client = this.#client;
     const watches = this.#watches;
@@ -68,8 +78,9 @@ export class Roster {
       await watches.read(active, async (watcher) => {
         this.isPaused = (await client.checkExists(active, { watcher })) === undefined;
         this.isExtended = this.isPaused && (await client.checkExists(settings)) !== undefined;
+        if (!this.isPaused) noteObeyed(store, NO_LIMITS);
       });
-    if (this.isExtended && !watches.has(settings)) await this.#readSettings(report);
+    if (this.isExtended && !watches.has(settings)) await this.#readSettings(store);
   }
 
   /** The server has refused to start a job. */
@@ -127,7 +138,7 @@ export class Roster {
     return this.isExtended ? this.#layout.settings : this.#layout.active;
   }
 
-  async #readSettings(report: (error: unknown) => void): Promise<void> {
+  async #readSettings(store: Store): Promise<void> {
     const layout = this.#layout;
     const path = layout.settings;
     const [{ data, stat }, seats] = await this.#watches.read(path, (watcher) =>
@@ -142,9 +153,11 @@ export class Roster {
     const limits = settings?.limits ?? NO_LIMITS;
     // Jobs may still have the seats of a limit that was lifted. The holders of their keys must count them.
     this.limits = seats?.numChildren ? { ...limits, perKey: { concurrency: 1, ...limits.perKey } } : limits;
+    this.hadTenants = this.hasTenants || Boolean(seats?.dataLength);
     this.gate = unchangedOp(path, stat.version, text);
     layout.limits = this.limits;
     const problem = `${path} holds no settings of a job queue, so no job starts`;
-    if (settings === undefined) report(new RecipeStateError(`${problem}: call configure() to set them anew`, { path }));
+    if (settings !== undefined) noteObeyed(store, limits);
+    else store.report(new RecipeStateError(`${problem}: call configure() to set them anew`, { path }));
   }
 }

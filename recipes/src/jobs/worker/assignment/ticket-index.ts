@@ -26,6 +26,8 @@ export class TicketIndex {
   followed: readonly TicketFolder[] = [];
   /** Those of them that have tickets or may have some. Usually they are few. */
   readonly occupied: ReadonlySet<TicketFolder>;
+  /** Receives each name that is listed or created, also beyond those that the folders keep, and each that is deleted. */
+  onName: ((name: string, isThere: boolean) => void) | undefined;
   readonly #client: CuratorFramework;
   readonly #reader: Reader;
   readonly #parent: string;
@@ -78,7 +80,7 @@ export class TicketIndex {
 
   /** Reads some of the folders that need it. False if there was none. */
   async listSome(): Promise<boolean> {
-    if (this.#stateChanges !== this.#client.stateChanges) this.#outdate();
+    if (this.#stateChanges !== this.#client.stateChanges) this.outdate();
     this.#stateChanges = this.#client.stateChanges;
     const due = this.followed.filter(({ needsList }) => needsList);
     if (due.length === 0) return false;
@@ -93,6 +95,11 @@ export class TicketIndex {
     }
     this.#onChange();
     return true;
+  }
+
+  /** All folders must be listed again. */
+  outdate(): void {
+    for (const folder of this.followed) folder.outdate();
   }
 
   close(): void {
@@ -120,9 +127,11 @@ export class TicketIndex {
   async #list(folder: TicketFolder): Promise<void> {
     folder.beginRead();
     const { path, size } = folder;
-    folder.endRead(
-      await (this.#isWatched(folder) ? this.#reader.children(path, size * NAME_BYTES) : this.#listed.list(folder)),
-    );
+    const names = await (this.#isWatched(folder)
+      ? this.#reader.children(path, size * NAME_BYTES)
+      : this.#listed.list(folder));
+    folder.endRead(names);
+    if (this.onName !== undefined) for (const name of names) this.onName(name, true);
   }
 
   async #watch(path: string): Promise<void> {
@@ -146,15 +155,11 @@ export class TicketIndex {
     }
   }
 
-  #outdate(): void {
-    for (const folder of this.followed) folder.outdate();
-  }
-
   readonly #onEvent = ({ type, path }: WatchedEvent): void => {
     // The program may remove all watches of a path, and so ours.
     const isRemoved = type === EventType.PersistentWatchRemoved && this.#watched.delete(path);
     if (type === EventType.None || isRemoved) {
-      this.#outdate();
+      this.outdate();
       return this.#onChange();
     }
     if (type !== EventType.NodeCreated && type !== EventType.NodeDeleted) return;
@@ -163,6 +168,7 @@ export class TicketIndex {
     if (folder?.path.length !== nameAt - 1) return;
     const isCreated = type === EventType.NodeCreated;
     folder.onEvent(path.slice(nameAt), isCreated);
+    this.onName?.(path.slice(nameAt), isCreated);
     if (isCreated || folder.needsList) this.#onChange(folder);
   };
 }

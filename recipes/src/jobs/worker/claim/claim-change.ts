@@ -10,7 +10,7 @@ import { decodeRecord, type JobRecord } from '../../store/record.ts';
 import { readSuccessor } from '../../store/successors.ts';
 import type { Roster } from '../assignment/roster.ts';
 import { KeyTurn } from '../limits/key-turn.ts';
-import type { SlotTry } from '../limits/slots.ts';
+import type { Permit } from '../limits/limit.ts';
 import type { Picked } from '../ticket-source.ts';
 
 /** The record's znode. `record` is undefined if it is damaged, or is that of another ticket. */
@@ -39,15 +39,15 @@ export class ClaimChange implements Change<boolean> {
   readonly #picked: Picked;
   readonly #planned: Claim;
   readonly #ticketPath: string;
-  readonly #slot: SlotTry | undefined;
+  readonly #permits: readonly Permit[];
   readonly #turn: KeyTurn | undefined;
   #isInDraft = false;
-  #hasLostSlot = false;
+  #hasLostRace = false;
   /** The last refusal was about the ticket or the record, and no rival has caused it. */
   #isRefused = false;
   #reading: Promise<ZnodeData | undefined> | undefined;
 
-  constructor(layout: JobLayout, roster: Roster, picked: Picked, claim: Claim, slot: SlotTry | undefined) {
+  constructor(layout: JobLayout, roster: Roster, picked: Picked, claim: Claim, permits: readonly Permit[]) {
     this.#layout = layout;
     this.#roster = roster;
     this.#gate = roster.gate;
@@ -55,9 +55,9 @@ export class ClaimChange implements Change<boolean> {
     this.claim = claim;
     this.#planned = claim;
     this.#ticketPath = `${picked.folder.path}/${picked.name}`;
-    this.#slot = slot;
-    this.#turn = KeyTurn.of(layout, roster.limits.perKey, claim);
-    this.needsTime = this.#turn !== undefined;
+    this.#permits = permits;
+    this.#turn = KeyTurn.of(layout, roster, claim);
+    this.needsTime = this.#turn !== undefined || permits.some(({ needsTime }) => needsTime);
     this.bytes = this.#turn === undefined ? 0 : claim.ticket.kib * 1024;
   }
 
@@ -67,8 +67,8 @@ export class ClaimChange implements Change<boolean> {
   }
 
   load(draft: Draft): Promise<unknown> | undefined {
-    if ((this.#slot === undefined && this.#turn === undefined) || !this.#isWorthTrying) return undefined;
-    return Promise.all([this.#slot?.load(draft), this.#turn?.load(draft)]);
+    if ((this.#permits.length === 0 && this.#turn === undefined) || !this.#isWorthTrying) return undefined;
+    return Promise.all([...this.#permits.map((permit) => permit.load(draft)), this.#turn?.load(draft)]);
   }
 
   apply(draft: Draft): boolean {
@@ -80,7 +80,7 @@ export class ClaimChange implements Change<boolean> {
       draft.once(this.#gate);
       return false;
     }
-    if (this.#slot?.admit(draft) === false) return false;
+    if (!this.#permits.every((permit) => permit.admit(draft))) return false;
     this.#isInDraft = true;
     draft.once(this.#gate);
     const seated = this.#turn?.start(draft, this.hasRoom);
@@ -102,7 +102,7 @@ export class ClaimChange implements Change<boolean> {
     this.#isRefused = (isTicket && code === 'NOT_EMPTY') || (isRecord && code === 'NO_AUTH');
     if (this.#isRefused) throw error;
     if (isTicket) return this.#picked.folder.onRefused(this.#picked, code);
-    if (code === 'BAD_VERSION' && this.#slot?.onRefused(op)) this.#hasLostSlot = true;
+    if (code === 'BAD_VERSION' && this.#permits.some((permit) => permit.onRefused(op))) this.#hasLostRace = true;
     else if (op === this.#gate && (code === 'NO_NODE' || code === 'BAD_VERSION')) this.#roster.onGateRefused();
     else return false;
     return true;
@@ -113,16 +113,18 @@ export class ClaimChange implements Change<boolean> {
     return this.#isRefused || (this.#turn?.isUnreadable === true && hasCode(error, 'NO_AUTH'));
   }
 
-  /** For a claim that was made. */
-  async read(reader: Reader): Promise<ReadJob> {
-    const early = this.#toJob(await this.#reading);
-    // A transaction that was resent came after that read.
+  /**
+   * For a claim that was made.
+   * @param mayBeResent the transaction then came after the early read, and another run may have updated the job between
+   */
+  async read(reader: Reader, mayBeResent: boolean): Promise<ReadJob> {
+    const early = this.#toJob(mayBeResent ? undefined : await this.#reading);
     return early.record === undefined ? this.#toJob(await this.#read(reader)) : early;
   }
 
   get #isWorthTrying(): boolean {
     const roster = this.#roster;
-    return !this.#picked.isGone && !roster.isPaused && roster.gate === this.#gate && !this.#hasLostSlot;
+    return !this.#picked.isGone && !roster.isPaused && roster.gate === this.#gate && !this.#hasLostRace;
   }
 
   #read(reader: Reader): Promise<ZnodeData | undefined> {

@@ -31,6 +31,7 @@ import { toDeadLetter } from '../dead-letters.ts';
 import { type Admission, WorkerIsolation } from '../isolation/worker-isolation.ts';
 import type { Lanes } from '../lanes.ts';
 import type { Demand, Rate } from '../limits/rate.ts';
+import type { SavedStarts } from '../limits/saved-starts.ts';
 import type { Slots } from '../limits/slots.ts';
 import type { Membership } from '../membership.ts';
 import type { Outcome, Run } from '../run-end.ts';
@@ -54,6 +55,7 @@ export interface ClaimerScope<T> {
   readonly tickets: TicketSource;
   readonly aside: SetAside;
   readonly rate: Rate;
+  readonly saved: SavedStarts;
   readonly slots: Slots;
   readonly quota: WorkerQuota;
   /** Fires when the worker ends. */
@@ -100,13 +102,13 @@ export class Claimer<T, Result> implements AttemptScope<T> {
   }
 
   next(place: Place, room: number): Promise<Take<RunningJob<T, Result>>> | Next<never> {
-    const { roster, tickets, rate, slots, quota } = this.#scope;
+    const { roster, tickets, rate, saved, slots, quota } = this.#scope;
     const isolation = this.#isolation;
     if (roster.isPaused || isolation.suspect?.isGone) isolation.withdraw();
     if (roster.isPaused) return SLEEP;
     const picked = quota.wait() ?? isolation.suspect ?? this.#pick(room);
     if ('kind' in picked) return picked;
-    const held = slots.wait() ?? rate.wait(this.#demand);
+    const held = slots.wait() ?? saved.wait() ?? rate.wait(this.#demand);
     if (held !== undefined) {
       if (picked !== isolation.suspect) tickets.holdBack(picked);
       return held;
@@ -182,17 +184,20 @@ export class Claimer<T, Result> implements AttemptScope<T> {
   }
 
   async #claim(picked: Picked, ticket: Ticket, place: Place): Promise<Take<RunningJob<T, Result>>> {
-    const { layout, membership, lanes, roster, rate, slots, quota } = this.#scope;
-    // A claim must share the transaction of the outcome whose slot it gets.
-    const lane = roster.limits.concurrency === undefined ? lanes.choose() : lanes.first;
+    const { layout, membership, lanes, roster, rate, saved, slots, quota } = this.#scope;
+    // In this order, because a start that is counted is used up.
+    const permits = [slots.begin(), saved.begin()].filter((permit) => permit !== undefined);
+    // A claim must share the transaction of the outcome whose slot it gets, and two lanes would be rivals.
+    const lane = permits.length === 0 ? lanes.choose() : lanes.first;
     const { commits } = lane;
     const planned: Claim = { path: layout.claimOf(membership.name, ticket), worker: membership.name, ticket };
     const admission = this.#isolation.admit(ticket, () => writer.share());
-    const change = new ClaimChange(layout, roster, picked, planned, slots.begin());
+    const change = new ClaimChange(layout, roster, picked, planned, permits);
     change.isShared = admission.isShared;
     change.hasRoom = quota.hasRoom;
     const writer: ClaimWriter = new ClaimWriter(this.client.clock, commits, change, change.isShared);
     const start = rate.use();
+    const { stateChanges } = this.client;
     let isClaimed = false;
     lane.claims++;
     try {
@@ -225,7 +230,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     };
     let read: ReadJob;
     try {
-      read = await change.read(this.#reader);
+      read = await change.read(this.#reader, this.client.stateChanges !== stateChanges);
     } catch (error) {
       return this.#refuse(unread, error);
     }

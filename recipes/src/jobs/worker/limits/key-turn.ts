@@ -2,15 +2,17 @@
  * What the limits for a key ask of a claim. The claim is the one place that obeys them, so they hold for retries, for
  * recovered jobs, and whoever has added the job. One that may not start yet is parked instead, and no other worker meets it.
  */
+
 import type { Draft } from '../../store/draft.ts';
 import { type KeySeats, PARKED_MS } from '../../store/key-seats.ts';
 import type { JobLayout } from '../../store/layout.ts';
 import type { Claim, FoundJob } from '../../store/locate.ts';
 import { decodeRecord, type JobRecord, keyOfRecord } from '../../store/record.ts';
-import { intervalMsOf, type KeyLimits } from '../../store/settings.ts';
-import { LAG_MS } from './rate.ts';
+import { burstMsOf, intervalMsOf, type KeyLimits } from '../../store/settings.ts';
+import type { Roster } from '../assignment/roster.ts';
+import { LAG_MS } from './start-times.ts';
 
-/** A `freeAt` that lies further beyond one interval is from a slower rate, or the servers' clock has stepped back. */
+/** A `freeAt` that lies further beyond the burst is from a slower rate, or the servers' clock has stepped back. */
 const CLOCKS_MS = 1_000;
 
 export class KeyTurn {
@@ -28,10 +30,11 @@ export class KeyTurn {
     this.#claim = claim;
   }
 
-  /** Undefined if the limits ask nothing. Only its record tells whether a job without a key in its ticket has a seat. */
-  static of(layout: JobLayout, limits: KeyLimits | undefined, claim: Claim): KeyTurn | undefined {
-    const needsSeat = limits?.concurrency !== undefined && claim.ticket.key !== undefined;
-    return limits !== undefined && (needsSeat || limits.rate) ? new KeyTurn(layout, limits, claim) : undefined;
+  /** Undefined if the limits ask nothing. Only its record tells whether a job without a key in its ticket has one. */
+  static of(layout: JobLayout, { limits, hadTenants }: Roster, claim: Claim): KeyTurn | undefined {
+    const { perKey } = limits;
+    const mayNeedSeat = claim.ticket.key === undefined ? hadTenants : perKey?.concurrency !== undefined;
+    return mayNeedSeat || perKey?.rate ? new KeyTurn(layout, perKey ?? {}, claim) : undefined;
   }
 
   async load(draft: Draft): Promise<void> {
@@ -52,7 +55,7 @@ export class KeyTurn {
     await loadSeats(key);
   }
 
-  /** Parks the job if it may not start. Returns whether it may. */
+  /** Parks the job, or puts it into its line, if it may not start. Returns whether it may. */
   admit(draft: Draft): boolean {
     if (this.#found === undefined) return true;
     const { record, key } = this.#found;
@@ -61,9 +64,14 @@ export class KeyTurn {
     // An earlier change of the transaction has moved it.
     if (job.record?.ticket.name !== ticket.name || job.claim !== undefined) return false;
     const seats = draft.seatsOf(this.#layout, key);
+    if (record.seat !== undefined && !seats.seats.includes(ticket.id)) {
+      draft.rejoin(job, record);
+      return false;
+    }
     const others = seats.seats.filter((id) => id !== ticket.id);
     const mustPark = record.seat === undefined && others.length >= (this.#limits.concurrency ?? 1);
-    const until = mustPark ? draft.time.latest + PARKED_MS : Math.ceil(this.#freeAt(draft, seats) ?? 0);
+    const startAt = Math.ceil((this.#freeAt(draft, seats) ?? 0) - burstMsOf(this.#limits.rate));
+    const until = mustPark ? draft.time.latest + PARKED_MS : startAt;
     if (until <= draft.time.earliest) return true;
     // It may have come back by itself.
     const dueAt = seats.parked?.id === ticket.id ? seats.parked.dueAt : ticket.dueAt;
@@ -92,8 +100,7 @@ export class KeyTurn {
 
   #freeAt({ time }: Draft, { freeAt }: KeySeats): number | undefined {
     const { rate } = this.#limits;
-    const isValid =
-      rate !== undefined && freeAt !== undefined && freeAt <= time.latest + intervalMsOf(rate) + CLOCKS_MS;
-    return isValid ? freeAt : undefined;
+    if (rate === undefined || freeAt === undefined) return undefined;
+    return freeAt <= time.latest + burstMsOf(rate) + intervalMsOf(rate) + CLOCKS_MS ? freeAt : undefined;
   }
 }

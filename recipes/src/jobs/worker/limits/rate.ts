@@ -1,36 +1,19 @@
 /**
  * Books the start times of one worker under the queue's rate. Workers that raced at each start time would collide, so each
- * draws a number instead. A booking is one write to `rate`, which no rival can refuse, and its stat says the rest:
+ * draws a number instead (`start-times.ts`). A booking is one write, which no rival can refuse.
  *
- *     start number n, counted from 0 by the version, may happen at ctime + n * interval
- *
- * In a queue that is below its rate these times fall behind. The worker that notices makes the znode anew.
- *
- * What must always hold:
- * - A start is used at most once, not before its time, and only a little after it. So a frozen worker wakes to no burst.
- * - The znode is made anew only if nobody has booked since it showed that no booking lies ahead. Its own version starts
- *   again each time, so each booking also writes to its parent.
+ * What must always hold: a start is used at most once, not too early, and only a little late. So a frozen worker wakes to no burst.
  */
-import type { CuratorFramework, Stat, TransactionOp } from 'zookeeper-client-ts';
-import { atExactVersion, counterAfter, type RefusedTransaction, tryTransaction } from 'zookeeper-client-ts/internal';
+
+import type { Stat, TransactionOp } from 'zookeeper-client-ts';
+import { atExactVersion, counterAfter, tryTransaction } from 'zookeeper-client-ts/internal';
 import { Reader } from '../../../requests/reader.ts';
 import { Backoff } from '../../../waiting/conflict-backoff.ts';
 import { type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
-import type { ServerTime } from '../../../work/server-time.ts';
-import { createOp, deleteOp, type JobLayout, writeOp } from '../../store/layout.ts';
-import { intervalMsOf } from '../../store/settings.ts';
-import type { Roster } from '../assignment/roster.ts';
-
-export interface LimitScope {
-  readonly client: CuratorFramework;
-  readonly layout: JobLayout;
-  readonly roster: Roster;
-  readonly time: ServerTime;
-  /** Tries to remove the cause of a refusal. Resolves to true if it has. */
-  readonly mend: (refusal: RefusedTransaction) => Promise<boolean>;
-  /** The worker may be able to take a job. */
-  readonly wake: () => void;
-}
+import { createOp, deleteOp, writeOp } from '../../store/layout.ts';
+import { burstMsOf, intervalMsOf, type Rate as Limit } from '../../store/settings.ts';
+import type { LimitScope } from './limit.ts';
+import { HORIZON_MS, isOutdated, isSlow, LAG_MS, STARTS_MAX, savesStarts, timeOf } from './start-times.ts';
 
 /** What a worker could start now. */
 export interface Demand {
@@ -51,18 +34,10 @@ interface Booking {
   readonly stat: Stat;
 }
 
-/** Starts whose time has passed by no more than this may make up for it. */
-export const LAG_MS = 50;
 /** A start may be used so late, or by half an interval. */
 const LATE_MS = 100;
-/** Nobody books further ahead. Bookings die with their workers, so a deployment leaves a gap of up to this. */
-const HORIZON_MS = 5_000;
-/** At a longer interval, a start that was booked in vain would delay the next job noticeably. */
-const SHORT_INTERVAL_MS = 100;
 /** One booking covers so much time, or two round trips. */
 const BLOCK = { ms: 25, startsMax: 256 };
-/** Before the version could wrap, the bookings run out, and the znode is made anew. */
-const STARTS_MAX = 2 ** 30;
 
 export class Rate {
   readonly #scope: LimitScope;
@@ -74,7 +49,7 @@ export class Rate {
   #demand: Demand | undefined;
   /** By the monotonic clock. */
   #askAt = Number.NEGATIVE_INFINITY;
-  #intervalMs = 0;
+  #obeyed: Limit | undefined;
   /** How far ahead the last booking was. */
   #aheadMs = Number.POSITIVE_INFINITY;
 
@@ -87,11 +62,11 @@ export class Rate {
   /** How to wait for a start, or undefined if {@link use} may be called. */
   wait(demandOf: () => Demand): Next<never> | undefined {
     const { client, roster } = this.#scope;
-    const intervalMs = intervalMsOf(roster.limits.rate);
-    if (intervalMs !== this.#intervalMs) [this.#intervalMs, this.#askAt] = [intervalMs, Number.NEGATIVE_INFINITY];
-    if (intervalMs === 0) return undefined;
+    const limit = this.#limit;
+    if (limit !== this.#obeyed) [this.#obeyed, this.#askAt] = [limit, Number.NEGATIVE_INFINITY];
+    if (limit === undefined) return undefined;
     const now = client.clock.now();
-    const lateMs = Math.max(LATE_MS, intervalMs / 2);
+    const lateMs = Math.max(LATE_MS, intervalMsOf(limit) / 2);
     this.#starts = this.#starts.filter((start) => start.settings === roster.gate && now <= start.at + lateMs);
     const at = this.#starts[0]?.at ?? this.#askAt;
     if (at > now) return sleepFor(Math.ceil(at - now));
@@ -103,7 +78,7 @@ export class Rate {
 
   /** Undefined without a rate. */
   use(): Start | undefined {
-    return this.#intervalMs === 0 ? undefined : this.#starts.shift();
+    return this.#obeyed === undefined ? undefined : this.#starts.shift();
   }
 
   /** No job has started with it. */
@@ -113,45 +88,54 @@ export class Rate {
 
   async step(): Promise<Next<never>> {
     const { client, roster, wake } = this.#scope;
-    const intervalMs = intervalMsOf(roster.limits.rate);
+    const limit = this.#limit;
     if (this.#demand === undefined) return SLEEP;
-    const pauseMs = intervalMs === 0 || roster.isPaused ? 0 : await this.#book(this.#demand, intervalMs);
-    if (intervalMs === this.#intervalMs) this.#askAt = client.clock.now() + pauseMs;
+    const pauseMs = limit === undefined || roster.isPaused ? 0 : await this.#book(this.#demand, limit);
+    if (limit === this.#obeyed) this.#askAt = client.clock.now() + pauseMs;
     this.#demand = undefined;
     wake();
     return SLEEP;
   }
 
+  get #limit(): Limit | undefined {
+    const { rate } = this.#scope.roster.limits;
+    return savesStarts(rate) ? undefined : rate;
+  }
+
   /** Resolves to the time until the worker may ask again. */
-  async #book({ backlog, room }: Demand, intervalMs: number): Promise<number> {
+  async #book({ backlog, room }: Demand, limit: Limit): Promise<number> {
     const { client, layout, roster, time } = this.#scope;
     const settings = roster.gate;
+    const [intervalMs, burstMs] = [intervalMsOf(limit), burstMsOf(limit)];
     const blockMs = Math.max(BLOCK.ms, Math.min(2 * time.roundTripMs, LATE_MS));
     const count = Math.min(room, backlog, Math.ceil(blockMs / intervalMs), BLOCK.startsMax);
-    const isSlow = intervalMs > SHORT_INTERVAL_MS;
     // Otherwise all workers together can't book beyond the horizon.
-    const mustAgree = isSlow || roster.workers.length * count * intervalMs > HORIZON_MS;
+    const mustAgree = isSlow(limit) || roster.workers.length * count * intervalMs > HORIZON_MS;
     const seen =
       mustAgree || this.#aheadMs > HORIZON_MS ? (await new Reader(client).data(layout.rate))?.stat : undefined;
     if (seen !== undefined) {
-      const horizonMs = Math.min(isSlow ? backlog * intervalMs : HORIZON_MS, HORIZON_MS);
-      const aheadMs = timeOf(seen, seen.version, intervalMs) - time.latest;
-      if (aheadMs > horizonMs && !isFromTheFuture(aheadMs, intervalMs))
-        return aheadMs - horizonMs * (1 - client.random() / 2);
+      const horizonMs = Math.min(isSlow(limit) ? backlog * intervalMs : HORIZON_MS, HORIZON_MS);
+      const aheadMs = timeOf(seen, seen.version, limit) - time.latest;
+      if (aheadMs - burstMs > horizonMs && !isOutdated(aheadMs, limit))
+        return aheadMs - burstMs - horizonMs * (1 - client.random() / 2);
     }
     const writes = Array.from({ length: count }, () => writeOp(layout.rate));
     const agreed = mustAgree && seen ? [{ kind: 'check', path: layout.rate, version: seen.version } as const] : [];
     let booking = await this.#write(undefined, [...agreed, ...writes]);
-    const aheadMsOf = (booked: Stat) => timeOf(booked, counterAfter(booked.version, -count), intervalMs) - booked.mtime;
-    if (booking && (aheadMsOf(booking.stat) < -LAG_MS || isFromTheFuture(aheadMsOf(booking.stat), intervalMs)))
+    const aheadMsOf = (booked: Stat) => timeOf(booked, counterAfter(booked.version, -count), limit) - booked.mtime;
+    if (booking && isOutdated(aheadMsOf(booking.stat), limit))
       booking = await this.#write(booking.number, [settings, deleteOp(layout.rate), createOp(layout.rate), ...writes]);
     if (booking === undefined) return this.#backoff.drawPauseMs();
     const { stat } = booking;
     this.#backoff.onSuccess();
-    this.#aheadMs = aheadMsOf(stat);
-    if (stat.version > STARTS_MAX) return this.#aheadMs + LAG_MS;
-    const firstAt = client.clock.now() + this.#aheadMs;
-    for (let index = 0; index < count; index++) this.#starts.push({ at: firstAt + index * intervalMs, settings });
+    this.#aheadMs = aheadMsOf(stat) - burstMs;
+    if (stat.version > STARTS_MAX) return aheadMsOf(stat) + LAG_MS;
+    const now = client.clock.now();
+    for (let index = 0; index < count; index++) {
+      const aheadMs = aheadMsOf(stat) + index * intervalMs;
+      // A start of a burst is not late, however long ago it was allowed.
+      this.#starts.push({ at: now + Math.max(aheadMs - burstMs, Math.min(aheadMs, 0)), settings });
+    }
     return 0;
   }
 
@@ -173,10 +157,3 @@ export class Rate {
     return undefined;
   }
 }
-
-/** By the servers' clock. */
-const timeOf = ({ ctime }: Stat, number: number, intervalMs: number): number =>
-  ctime + Math.min(number, STARTS_MAX) * intervalMs;
-
-/** Nobody has booked so far ahead, so the servers' clock has stepped back. */
-const isFromTheFuture = (aheadMs: number, intervalMs: number): boolean => aheadMs > 3 * HORIZON_MS + intervalMs;

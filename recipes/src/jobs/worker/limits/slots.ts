@@ -1,33 +1,14 @@
-/**
- * Keeps one worker within the queue's limit of concurrency. The slots are the claims themselves, so none can leak.
- *
- * A transaction that adds claims has counted the children of `running`, and writes to `slots` at the version that it has
- * read before. One that ends as many runs as it begins needs neither, so busy workers don't compete.
- *
- * What must always hold: after a new claim, there are no more than the limit. If a lower limit has found more, no job
- * starts until enough have ended.
- */
-import type { TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, getOrCreate } from 'zookeeper-client-ts/internal';
 import { Backoff } from '../../../waiting/conflict-backoff.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';
 import { type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
 import type { Draft } from '../../store/draft.ts';
 import { writeOp } from '../../store/layout.ts';
-import type { LimitScope } from './rate.ts';
+import type { LimitScope, Permit } from './limit.ts';
 
 interface Count {
   readonly claims: number;
   readonly version: number | undefined;
-}
-
-/** What a claim does to get a slot. */
-export interface SlotTry {
-  load(draft: Draft): Promise<unknown> | undefined;
-  /** Whether the draft has a slot for one more claim. If so, it has added what that needs. */
-  admit(draft: Draft): boolean;
-  /** Whether the operation is the one that a rival has made fail. */
-  onRefused(op: TransactionOp): boolean;
 }
 
 /** Workers that wait for a slot list the claims less often the more they are. Whoever frees one tries first anyway. */
@@ -71,7 +52,7 @@ export class Slots {
   }
 
   /** Undefined without a limit. */
-  begin(): SlotTry | undefined {
+  begin(): Permit | undefined {
     const { layout, roster } = this.#scope;
     const { gate, limits } = roster;
     const limit = limits.concurrency;

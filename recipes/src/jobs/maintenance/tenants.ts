@@ -1,0 +1,102 @@
+/**
+ * Where keys are tenants, a job that is not due holds nothing. It steps aside: its ticket loses the key, and its record keeps
+ * it. The take puts it back into the line when it is due (`worker/limits/key-turn.ts`).
+ *
+ * A run that ends with a pause steps aside by itself. Producers don't know the limits, so a delayed job still joins its line.
+ * The workers that follow the delayed jobs see it once it holds the key.
+ */
+import { hasCode } from 'zookeeper-client-ts';
+import { Reader } from '../../requests/reader.ts';
+import { AGAIN, type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
+import { CHANGES_MAX } from '../store/commits.ts';
+import { KeyLinks } from '../store/key-links.ts';
+import { isParkedUnmarked } from '../store/key-seats.ts';
+import { isDue, readPrefixed, readTicket, type Ticket } from '../store/ticket.ts';
+import { headStartMsOf, type MaintenanceScope } from './scope.ts';
+
+/** So many jobs of a line are looked at with its holder. One by one, each would take several round trips. */
+const LOOK_AHEAD = 200;
+
+export class Tenants {
+  readonly #scope: MaintenanceScope;
+  readonly #wake: () => void;
+  readonly #reader: Reader;
+  /** The name of a delayed ticket that holds its key → when it was first seen, by the monotonic clock. The oldest is first. */
+  readonly #holders = new Map<string, number>();
+
+  constructor(scope: MaintenanceScope, wake: () => void) {
+    this.#scope = scope;
+    this.#wake = wake;
+    this.#reader = new Reader(scope.client);
+  }
+
+  /** Receives each name among the delayed tickets, and each that has gone. */
+  readonly onDelayed = (name: string, isThere: boolean): void => {
+    if (!isThere) return void this.#holders.delete(name);
+    const { roster, client } = this.#scope;
+    const ticket = roster.hasTenants ? readPrefixed(name) : undefined;
+    if (ticket?.key === undefined || !ticket.isDelayed || this.#holders.has(name)) return;
+    this.#holders.set(name, client.clock.now());
+    this.#wake();
+  };
+
+  async step(): Promise<Next<never>> {
+    const { client, roster } = this.#scope;
+    if (!roster.hasTenants) this.#holders.clear();
+    const names: string[] = [];
+    for (const [name, seenAt] of this.#holders) {
+      const waitMs = seenAt + headStartMsOf(roster) - client.clock.now();
+      if (waitMs > 0 && names.length === 0) return sleepFor(Math.ceil(waitMs));
+      if (waitMs > 0 || names.push(name) === CHANGES_MAX) break;
+    }
+    const clearing = names.map((name) =>
+      this.#clear(readPrefixed(name) as Ticket).then(() => this.#holders.delete(name)),
+    );
+    for (const outcome of await Promise.allSettled(clearing)) if (outcome.status === 'rejected') throw outcome.reason;
+    return names.length === 0 ? SLEEP : AGAIN;
+  }
+
+  async #clear(holder: Ticket): Promise<void> {
+    const { layout, commits } = this.#scope;
+    const reader = this.#reader;
+    const path = layout.keyOf(holder.key as string);
+    const [isParked, isThere, key] = await Promise.all([
+      isParkedUnmarked(reader, layout, holder),
+      reader.has(layout.ticketOf('delayed', holder)),
+      reader.data(path),
+    ]);
+    if (isParked || !isThere) return;
+    const behind: Ticket[] = [];
+    for await (const links of key === undefined ? [] : new KeyLinks(reader, path, key).inOrder())
+      if (behind.push(...links.flatMap(({ ticketName }) => readTicket(ticketName) ?? [])) >= LOOK_AHEAD) break;
+    await commits.readTime();
+    // The holder goes last, so that its key passes them all.
+    const early = [...behind.filter((ticket) => !isDue(ticket, commits.time.earliest)), holder];
+    await Promise.all(early.map((ticket) => stepAside(this.#scope, ticket)));
+  }
+}
+
+/** Does nothing unless the job is a tenant's, and not due. One that this client may not change is left to another. */
+export async function stepAside(
+  { layout, roster, commits, signal }: MaintenanceScope,
+  { id, kib }: Pick<Ticket, 'id' | 'kib'>,
+): Promise<void> {
+  const stepping = commits.commit({
+    signal,
+    bytes: kib * 1024,
+    needsTime: true,
+    load: (draft) => draft.load(layout, id),
+    apply(draft) {
+      const job = draft.job(layout, id);
+      const { record, place, claim } = job;
+      const isEarly = record !== undefined && record.end === undefined && !isDue(record.ticket, draft.time.earliest);
+      const isShelved = claim === undefined && typeof place === 'object' && place.shelf !== 'waiting';
+      if (!roster.hasTenants || !isEarly || !isShelved) return;
+      // With both, the seat is that of a run which the job has replaced.
+      if ((record.ticket.key === undefined) === (record.seat === undefined)) return;
+      draft.once(roster.gate);
+      draft.stepAside(job, record);
+    },
+  });
+  await stepping.catch((error: unknown) => (hasCode(error, 'NO_AUTH') ? undefined : Promise.reject(error)));
+}
