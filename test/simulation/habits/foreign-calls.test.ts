@@ -114,7 +114,21 @@ describe('the tables', () => {
     expect([...named].filter((name) => !known.has(name))).toEqual([]);
   });
 
-  it.each(rowsOf(CALLS))('answer each option or event: %s, call %i', async (table, _, call) => {
+  const { EDIT_ALL_HABITS: refusing, ...warning } = CALLS;
+
+  it.each(refusing)('answer each option of a bulk call with a refusal: call %#', async (call) => {
+    const rows = [...TABLES.EDIT_ALL_HABITS.advice];
+    const answers = [];
+    await perform(async (parts) => {
+      for (const [name] of rows)
+        answers.push(
+          await call(parts, { [name]: 1 }).catch(({ message }) => /(\w+): .*?: (.*)/.exec(message)?.slice(1)),
+        );
+    });
+    expect(answers).toEqual(rows);
+  });
+
+  it.each(rowsOf(warning))('answer each option or event: %s, call %i', async (table, _, call) => {
     const warnings = noteWarnings();
     const rows = [...TABLES[table].advice];
     await perform((parts) => call(parts, Object.fromEntries(rows.map(([name]) => [name, 1]))));

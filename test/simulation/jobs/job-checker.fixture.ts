@@ -14,6 +14,7 @@ const TIMED = ['delayed', 'done', 'failed'];
 export interface Task {
   readonly value: string;
   readonly key?: string;
+  readonly saved?: string;
 }
 
 interface Stored extends Task {

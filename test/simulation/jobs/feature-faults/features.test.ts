@@ -5,26 +5,13 @@
  */
 
 import { it } from 'vitest';
-import { type Life, runLives } from '../../../support/simulator/policies.fixture.ts';
-import { type Marks, seeded } from '../../../support/simulator/seeds.fixture.ts';
-import { FAULTS, RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
-import { jobLife } from '../hardship/job-life.fixture.ts';
-import { Programs, WORKERS } from './programs.fixture.ts';
+import { runLives } from '../../../support/simulator/policies.fixture.ts';
+import { seeded } from '../../../support/simulator/seeds.fixture.ts';
+import { FAULTS } from '../../recipe-faults/recipe-world.fixture.ts';
+import { runPrograms } from './programs.fixture.ts';
 
 const file = 'test/simulation/jobs/feature-faults/features.test.ts';
 const SEEDS = 40;
-
-async function runFeatures(life: Life): Promise<Marks> {
-  const run = new RecipeWorld({ ...jobLife(life), actors: WORKERS + 2, workMs: 10_000 });
-  const programs = new Programs(run);
-  try {
-    await programs.service.play((actor) => programs.play(actor));
-  } catch (cause) {
-    const isLate = /not done: /.test(String(cause)) && !/ at [\d.]+ ms: /.test(String(cause));
-    throw isLate ? new Error(`J-LEAK: [${programs.leftovers}] stay: ${cause}`, { cause }) : cause;
-  }
-  return await programs.service.finish();
-}
 
 it(
   'a job queue keeps its limits, ends each job once, and neither stops nor doubles a schedule',
@@ -56,6 +43,12 @@ it(
         'ticked after the faults',
       ],
     ];
-    await runLives({ name: 'a job queue keeps its limits', file, covers, seeds: SEEDS, run: runFeatures });
+    await runLives({
+      name: 'a job queue keeps its limits',
+      file,
+      covers,
+      seeds: SEEDS,
+      run: (life) => runPrograms(life, 'never'),
+    });
   },
 );

@@ -4,12 +4,13 @@
  * - J-SLOTS: no claim is made in a paused queue, or beyond its concurrency.
  * - J-KEY: no claim is made beyond the concurrency of its key. A job that has started under a higher limit keeps that.
  * - J-ORDER: the jobs of a key first start in the order in which they joined its line.
- * - J-SEATS: the seats list exactly the jobs that name them, and a job is parked only while the seats are taken.
+ * - J-SEATS: the seats list exactly the jobs that name them, and a job is parked only while the seats are taken. Only
+ *   a tenant's job may step aside, and it starts anew in its line.
  */
 import type { RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import { type Claim, EXTENSION, type QueueTree, type Step, type StoredJob } from './queue-tree.fixture.ts';
 
-/** No delay of the scenario is nearly so long, and a parked job's is much longer. */
+/** No rate of the scenario parks a job nearly so long, and a lack of seats does so much longer. */
 const PARKED_MS_MIN = 100_000;
 
 export class LimitChecker {
@@ -21,6 +22,8 @@ export class LimitChecker {
   readonly #startedUnder = new Map<string, number>();
   /** By serial: the limit under which the job was parked. */
   readonly #parkedUnder = new Map<string, number>();
+  /** The serials of the jobs that were unfinished while keys were tenants. */
+  readonly #ofTenants = new Set<string>();
 
   constructor(run: RecipeWorld, tree: QueueTree) {
     this.#run = run;
@@ -49,7 +52,13 @@ export class LimitChecker {
 
   /** A job that replaces a running one joins when that run ends, unless the run holds its key. */
   #noteLines({ after }: Step, unfinished: readonly StoredJob[]): void {
-    for (const { ticket, key } of unfinished) {
+    for (const job of unfinished) {
+      const { ticket, key } = job;
+      if (after.limits.perKey?.ordered === false) this.#ofTenants.add(ticket.serial);
+      if (this.#tree.isAside(job)) {
+        for (const known of [this.#joinedAt, this.#startedUnder]) known.delete(ticket.serial);
+        continue;
+      }
       if (key === undefined || this.#joinedAt.has(ticket.serial)) continue;
       const replaced = after.claims.find((claim) => claim.ticket.id === ticket.id);
       if (replaced === undefined || replaced.ticket.key === key) this.#joinedAt.set(ticket.serial, this.#tree.zxid);
@@ -83,15 +92,21 @@ export class LimitChecker {
   #checkSeats({ after }: Step, unfinished: readonly StoredJob[]): void {
     const run = this.#run;
     const tree = this.#tree;
-    const seatsOf = (key: string) => tree.header<{ seats?: string[] }>(`${EXTENSION}/seats/${key}`).seats ?? [];
+    const seatsOf = (key: string) => tree.seatsOf(key);
     const listed = run.childrenOf(`${EXTENSION}/seats`).flatMap((key) => seatsOf(key).map((id) => `${key}/${id}`));
-    const named = [...after.jobs.values()].flatMap(({ seat, ticket }) => (seat ? `${seat}/${ticket.id}` : []));
+    const mayBeAside = (job: StoredJob) =>
+      this.#ofTenants.has(job.ticket.serial) &&
+      !job.end &&
+      !after.claims.some(({ ticket }) => ticket.id === job.ticket.id);
+    const named = [...after.jobs.values()]
+      .filter((job) => !(mayBeAside(job) && tree.isAside(job)))
+      .flatMap(({ seat, ticket }) => (seat ? `${seat}/${ticket.id}` : []));
     if (String(listed.sort()) !== String(named.sort()))
       run.violation(`J-SEATS: the seats list [${listed}], and the records name [${named}]`);
     const now = run.serverTime;
     for (const job of unfinished) {
       const { ticket, key = '', value } = job;
-      if (ticket.dueAt < now + PARKED_MS_MIN || tree.shelfOf(job) !== 'delayed') {
+      if (ticket.isDelayed || ticket.dueAt < now + PARKED_MS_MIN || tree.shelfOf(job) !== 'delayed') {
         if (this.#parkedUnder.delete(ticket.serial)) run.mark('back from parking');
         continue;
       }

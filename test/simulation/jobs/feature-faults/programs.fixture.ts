@@ -1,7 +1,11 @@
 /** Producers and workers that use every feature of a job queue at once. The seed decides the mix. */
-import { type ActiveJob, JobCancelledError, type JobLimits, type JobOptions, JobQueue } from 'zookeeper-recipes-ts';
+
+import { JobCancelledError, type JobLimits, type JobOptions, JobQueue, type ResumableJob } from 'zookeeper-recipes-ts';
 import { Draws } from '../../../../simulator/src/machine/random.ts';
-import { type Actor, isDead, type RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
+import type { Life } from '../../../support/simulator/policies.fixture.ts';
+import type { Marks } from '../../../support/simulator/seeds.fixture.ts';
+import { type Actor, isDead, RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
+import { jobLife } from '../hardship/job-life.fixture.ts';
 import { JobService, Planned, pauseOrAbort, type Queue, valueOfJob } from '../hardship/job-service.fixture.ts';
 import type { Task } from '../job-checker.fixture.ts';
 import { DEAD_LETTERS, EndingChecker, runOf } from './ending-checker.fixture.ts';
@@ -9,10 +13,14 @@ import { LimitChecker } from './limit-checker.fixture.ts';
 import { EXTENSION, QueueTree, type StoredJob } from './queue-tree.fixture.ts';
 import { BOOKED_AHEAD_MS, RateChecker } from './rate-checker.fixture.ts';
 import { ScheduleChecker } from './schedule-checker.fixture.ts';
+import { checkTenants } from './tenant-checker.fixture.ts';
+import { UpdateChecker } from './update-checker.fixture.ts';
 
-export const WORKERS = 3;
+const WORKERS = 3;
 const ATTEMPTS = 2;
 const DELAY_MS_MAX = 1_000;
+/** No run lasts so long. A job that waited for such a delay would never start. */
+const TOMORROW_MS = 86_400_000;
 const TIME_LIMIT_MS = 200;
 /** So many unfinished jobs keep each limit busy, and drain in time at the slowest rate. */
 const BACKLOG_MAX = 24;
@@ -22,22 +30,34 @@ const TIMINGS = [{ everyMs: 300 }, { everyMs: 500 }, { everyMs: 1_500 }, { cron:
 type Dice = Pick<Actor, 'between' | 'chance'>;
 const oneOf = <Item>(dice: Dice, items: readonly Item[]): Item => items[dice.between([0, items.length - 1])] as Item;
 
-function drawLimits(dice: Dice): JobLimits {
+/** Whether keys are tenants. Unless they never are, the programs also use bursts, updates and `where`. */
+type Tenancy = 'never' | 'sometimes' | 'always';
+
+function drawLimits(dice: Dice, tenancy: Tenancy): JobLimits {
   const perhaps = <Value>(value: Value) => (dice.chance(0.5) ? value : undefined);
-  const rateOf = (maxes: readonly number[]) => perhaps({ max: oneOf(dice, maxes), perMs: 1_000 });
+  const drawBurst = () => (tenancy === 'never' ? undefined : oneOf(dice, [1, 2, 3, 6]));
+  const ordered = tenancy === 'never' || (tenancy === 'sometimes' && dice.chance(0.5));
+  const rateOf = (maxes: readonly number[]) => perhaps({ max: oneOf(dice, maxes), perMs: 1_000, burst: drawBurst() });
   return {
     rate: rateOf([3, 8, 20, 80]),
     concurrency: perhaps(dice.between([1, 5])),
-    perKey: { concurrency: oneOf(dice, [undefined, 1, 2, 2, 3]), rate: rateOf([3, 10]), fair: dice.chance(0.4) },
+    perKey: {
+      concurrency: oneOf(dice, [undefined, 1, 2, 2, 3]),
+      rate: rateOf([3, 10]),
+      fair: dice.chance(0.4),
+      ordered,
+    },
   };
 }
 
-export class Programs {
+class Programs {
   readonly service: JobService;
   readonly #run: RecipeWorld;
   readonly #tree: QueueTree;
   readonly #endings: EndingChecker;
   readonly #schedules: ScheduleChecker;
+  readonly #updates: UpdateChecker;
+  readonly #tenancy: Tenancy;
   readonly #limits: JobLimits;
   readonly #mix: Readonly<Record<'changesLimits' | 'pauses' | 'retriesDone', boolean>>;
   /** Until then the producers use nothing that needs layout 2. */
@@ -52,13 +72,18 @@ export class Programs {
   #removals = 0;
   #isWoundUp = false;
 
-  constructor(run: RecipeWorld) {
+  constructor(run: RecipeWorld, tenancy: Tenancy) {
     const draws = new Draws(run.world.seed, 'features');
     let count = 0;
     const dice: Dice = { between: (range) => draws.between(range, count++), chance: (p) => draws.chance(p, count++) };
     this.#run = run;
-    this.#limits = drawLimits(dice);
-    this.#mix = { changesLimits: dice.chance(0.4), pauses: dice.chance(0.3), retriesDone: dice.chance(0.2) };
+    this.#tenancy = tenancy;
+    this.#limits = drawLimits(dice, tenancy);
+    this.#mix = {
+      changesLimits: dice.chance(0.4) || tenancy === 'sometimes',
+      pauses: dice.chance(0.3),
+      retriesDone: dice.chance(0.2),
+    };
     this.#extendsAt = dice.chance(0.3) ? dice.between([1_000, 5_000]) : 0;
     this.#concurrencies = Array.from({ length: WORKERS }, () => dice.between([1, 4]));
     this.#producing = new Set(run.actors.slice(WORKERS));
@@ -66,13 +91,15 @@ export class Programs {
     this.#tree = tree;
     this.#endings = new EndingChecker(run, tree);
     this.#schedules = new ScheduleChecker(run, tree);
+    this.#updates = new UpdateChecker(run, tree);
+    checkTenants(run, tree);
     new LimitChecker(run, tree);
     new RateChecker(run, tree, (actor) => this.#concurrencyOf(actor));
     const { retriesDone } = this.#mix;
     this.service = new JobService(run, {
       // Starts that a dead worker has booked are lost.
       pauseMs: BOOKED_AHEAD_MS,
-      isPaused: () => tree.state.isPaused,
+      isPaused: () => tree.state.isPaused || this.#hasOnlyReminders,
       // The `LimitChecker` knows what each key allows.
       sharesKeys: true,
       mayPass: () => true,
@@ -86,8 +113,9 @@ export class Programs {
       for (const { job, token, ticket } of started) this.#serials.set(runOf(job.value, token), ticket.serial);
       for (const [job, earlier] of written) this.#checkOptions(job, earlier);
       for (const { job, activity } of this.service.attempts) if (this.#isCancelled(job)) activity.finish();
-      for (const { value, schedule } of tree.unfinished)
-        if (this.#removals > 0 || schedule !== undefined) this.service.mayBeGone.add(value);
+      for (const job of tree.unfinished)
+        if ((this.#removals > 0 && this.#isRemovable(job)) || job.schedule !== undefined)
+          this.service.mayBeGone.add(job.value);
     });
   }
 
@@ -119,15 +147,27 @@ export class Programs {
     return this.#isWoundUp && this.service.isOver && this.leftovers.length === 0;
   }
 
+  get #hasOnlyReminders(): boolean {
+    const { unfinished } = this.#tree;
+    return (
+      unfinished.length > 0 && unfinished.every(({ ticket }) => ticket.dueAt > this.#run.serverTime + TOMORROW_MS / 2)
+    );
+  }
+
+  #drawDelayMs(actor: Actor, range: [number, number]): number {
+    const mayBeLong = this.#tenancy === 'always' && this.#tree.state.limits.perKey !== undefined && this.#run.isWorking;
+    return mayBeLong && actor.chance(0.4) ? TOMORROW_MS : actor.between(range);
+  }
+
   #concurrencyOf(actor: Actor): number {
     return this.#concurrencies[this.#run.actors.indexOf(actor)] ?? 0;
   }
 
-  #isCancelled(job: ActiveJob<Task>): boolean {
+  #isCancelled(job: ResumableJob<Task>): boolean {
     return this.#endings.cancelledRuns.has(runOf(valueOfJob(job), job.token));
   }
 
-  #hasTimeLimit({ data }: ActiveJob<Task>): boolean {
+  #hasTimeLimit({ data }: ResumableJob<Task>): boolean {
     return this.#options.get(data.value)?.timeLimitMs !== undefined;
   }
 
@@ -151,8 +191,9 @@ export class Programs {
     await deadLetters.close();
   }
 
-  async #perform(actor: Actor, job: ActiveJob<Task>): Promise<void> {
+  async #perform(actor: Actor, job: ResumableJob<Task>): Promise<void> {
     const run = this.#run;
+    this.#updates.onStart(job);
     if (actor.chance(0.3)) {
       const name = runOf(valueOfJob(job), job.token);
       this.#endings.reportingRuns.add(name);
@@ -161,6 +202,7 @@ export class Programs {
     run.perhapsFreeze(actor);
     if (this.#hasTimeLimit(job)) await pauseOrAbort(actor, actor.between([0, 2 * TIME_LIMIT_MS]), job.signal);
     else await actor.pause(actor.chance(0.15) ? [300, 900] : [0, 150]);
+    while (this.#tenancy !== 'never' && actor.chance(0.4)) await this.#updates.update(job, oneOf(actor, [0, 0, 1_500]));
     // Half of the programs don't look at their signal. The others would wait for ever if a cancel did not fire it.
     if (actor.chance(0.5)) {
       if (this.#isCancelled(job))
@@ -172,7 +214,7 @@ export class Programs {
     if (actor.chance(0.2)) throw new Planned();
     if (!actor.chance(0.1)) return;
     run.mark('snoozed');
-    throw job.snooze(actor.between([0, 300]));
+    throw job.snooze(job.schedule ? actor.between([0, 300]) : this.#drawDelayMs(actor, [0, 300]));
   }
 
   /** After the faults: each schedule must go on. Only then it is removed, so that the queue can drain. */
@@ -187,6 +229,10 @@ export class Programs {
       for (const name of schedules.names.filter((each) => schedules.lastTickOf(each) > since)) {
         run.mark('ticked after the faults');
         await this.service.insist(() => queue.removeSchedule(name));
+      }
+      for (const { ticket } of this.#hasOnlyReminders ? this.#tree.unfinished : []) {
+        run.mark('all due jobs passed a reminder');
+        await this.service.insist(() => queue.promote(ticket.id));
       }
       this.#isWoundUp = true;
       await actor.pause([200, 400]);
@@ -226,7 +272,7 @@ export class Programs {
         await queue.configure(this.#limits);
         isConfigured = true;
       }
-      if (changesLimits && isConfigured && actor.chance(0.06)) await queue.configure(drawLimits(actor));
+      if (changesLimits && isConfigured && actor.chance(0.06)) await queue.configure(drawLimits(actor, this.#tenancy));
       if (pauses && actor.chance(this.#tree.state.isPaused ? 0.3 : 0.04))
         await (this.#tree.state.isPaused ? queue.resume() : queue.pause());
       if (actor.chance(0.05)) return await this.#editAll(actor, queue);
@@ -246,7 +292,7 @@ export class Programs {
         id,
         key: oneOf(actor, KEYS),
         ifKnown: oneOf(actor, ['replace', 'replace', 'join', 'join', 'ignore'] as const),
-        delayMs: actor.chance(0.15) ? actor.between([1, DELAY_MS_MAX]) : 0,
+        delayMs: actor.chance(0.15) ? this.#drawDelayMs(actor, [1, DELAY_MS_MAX]) : 0,
         priority: actor.between([-1, 1]),
         ...(this.#mayExtend && actor.chance(0.3) && oneOf(actor, own)),
       });
@@ -288,9 +334,12 @@ export class Programs {
     if (isNamed && actor.chance(0.3)) await this.#add(actor, queue, [id]);
   }
 
+  readonly #isRemovable = ({ key }: Pick<StoredJob, 'key'>): boolean => this.#tenancy === 'never' || key === 'K1';
+
   async #editAll(actor: Actor, queue: Queue): Promise<void> {
     const run = this.#run;
-    const options = { olderThanMs: oneOf(actor, [0, 1_000]) };
+    const where = this.#tenancy === 'never' ? undefined : this.#isRemovable;
+    const options = { olderThanMs: oneOf(actor, [0, 1_000]), where };
     if (actor.chance(0.5)) {
       const state = this.#mix.retriesDone && actor.chance(0.7) ? 'done' : 'failed';
       if ((await queue.retryAll(state, options)) > 0) run.mark(`retryAll ${state}`);
@@ -299,7 +348,8 @@ export class Programs {
     const state = oneOf(actor, ['waiting', 'delayed', 'failed', 'done'] as const);
     const takesUnfinished = Number(state === 'waiting' || state === 'delayed');
     this.#removals += takesUnfinished;
-    if (takesUnfinished) for (const { value } of this.#tree.unfinished) this.service.mayBeGone.add(value);
+    if (takesUnfinished)
+      for (const job of this.#tree.unfinished) if (this.#isRemovable(job)) this.service.mayBeGone.add(job.value);
     // After an unknown outcome the count stays, because the transaction may still arrive.
     if ((await queue.removeAll(state, options)) > 0) run.mark(`removeAll ${state}`);
     this.#removals -= takesUnfinished;
@@ -323,4 +373,16 @@ export class Programs {
     );
     if (hasChanged) run.mark(isKnown ? 'schedule changed' : 'schedule set');
   }
+}
+
+export async function runPrograms(life: Life, tenancy: Tenancy): Promise<Marks> {
+  const run = new RecipeWorld({ ...jobLife(life), actors: WORKERS + 2, workMs: 10_000 });
+  const programs = new Programs(run, tenancy);
+  try {
+    await programs.service.play((actor) => programs.play(actor));
+  } catch (cause) {
+    const isLate = /not done: /.test(String(cause)) && !/ at [\d.]+ ms: /.test(String(cause));
+    throw isLate ? new Error(`J-LEAK: [${programs.leftovers}] stay: ${cause}`, { cause }) : cause;
+  }
+  return await programs.service.finish();
 }

@@ -17,6 +17,8 @@ export interface StoredJob {
   readonly progress?: unknown;
   readonly schedule?: { readonly name: string; readonly tick: number };
   readonly seat?: string;
+  /** What `job.update` has added to its data. */
+  readonly saved?: string;
   readonly isCancelled?: true;
 }
 
@@ -88,6 +90,15 @@ export class QueueTree {
     return JSON.parse(this.text(path)?.split('\n')[0] || '{}');
   }
 
+  seatsOf(key: string): string[] {
+    return this.header<{ seats?: string[] }>(`${EXTENSION}/seats/${key}`).seats ?? [];
+  }
+
+  /** Whether the job has neither a seat nor a place in the line of its key. */
+  isAside({ seat, ticket }: StoredJob): boolean {
+    return seat !== undefined && !this.seatsOf(seat).includes(ticket.id);
+  }
+
   /** The folder in which a job that has not ended has its ticket. */
   shelfOf({ ticket }: StoredJob): string | undefined {
     const run = this.#run;
@@ -129,8 +140,8 @@ export class QueueTree {
     const [line = '', rest = ''] = text.split('\n');
     const header = JSON.parse(line);
     const ticket = readTicket(header.ticket) as Ticket;
-    const { value, key } = JSON.parse(rest.slice(0, header.dataBytes));
-    const job = { ...header, ticket, key, value: header.schedule === undefined ? value : ticket.id };
+    const { value, key, saved } = JSON.parse(rest.slice(0, header.dataBytes));
+    const job = { ...header, ticket, key, saved, value: header.schedule === undefined ? value : ticket.id };
     this.#records.set(name, { mzxid, text, job });
     return job;
   }

@@ -1,7 +1,7 @@
 /**
  * J-RATE: while a rate is unchanged, the claims that are made in any span of time number at most
  *
- *     (span + slack + TRANSIT_MS) / interval + 1 + delayed
+ *     (span + slack + TRANSIT_MS) / interval + burst + delayed
  *
  * For the queue, `slack` is 100 ms or half an interval, whichever is more. `delayed` counts the starts of workers that a
  * fault has held up, and at most its concurrency for each. For a key, `slack` is 50 ms, and `delayed` is 1 at most.
@@ -24,6 +24,8 @@ interface Start {
 }
 
 const intervalOf = (rate: JobLimits['rate']): number => (rate === undefined ? 0 : rate.perMs / rate.max);
+const differ = (one: JobLimits['rate'], other: JobLimits['rate']): boolean =>
+  intervalOf(one) !== intervalOf(other) || one?.burst !== other?.burst;
 
 export class RateChecker {
   readonly #run: RecipeWorld;
@@ -36,13 +38,14 @@ export class RateChecker {
     this.#concurrencyOf = concurrencyOf;
     tree.afterEachStep(({ before, after, started }) => {
       const [ofQueue, ofKeys] = [intervalOf(after.limits.rate), intervalOf(after.limits.perKey?.rate)];
-      if (ofQueue !== intervalOf(before.limits.rate)) this.#starts = [];
-      if (ofKeys !== intervalOf(before.limits.perKey?.rate)) this.#startsOfKeys.clear();
+      if (differ(after.limits.rate, before.limits.rate)) this.#starts = [];
+      if (differ(after.limits.perKey?.rate, before.limits.perKey?.rate)) this.#startsOfKeys.clear();
       for (const claim of started) {
         const start = this.#toStart(claim);
         const { key } = claim.job;
         this.#starts.push(start);
-        if (ofQueue > 0) this.#check('the queue', this.#starts, ofQueue, Math.max(100, ofQueue / 2));
+        if (ofQueue > 0)
+          this.#check('the queue', this.#starts, ofQueue, Math.max(100, ofQueue / 2), after.limits.rate?.burst);
         if (key === undefined || ofKeys === 0) continue;
         // A key's starts follow each other, so only one can be on its way.
         const starts = [
@@ -50,7 +53,7 @@ export class RateChecker {
           { ...start, worker: '', delayedMax: Math.min(start.delayedMax, 1) },
         ];
         this.#startsOfKeys.set(key, starts);
-        this.#check('a key', starts, ofKeys, 50);
+        this.#check('a key', starts, ofKeys, 50, after.limits.perKey?.rate?.burst);
       }
     });
   }
@@ -64,7 +67,7 @@ export class RateChecker {
   }
 
   /** Looks at each span that ends with the last start. */
-  #check(what: string, starts: readonly Start[], intervalMs: number, slackMs: number): void {
+  #check(what: string, starts: readonly Start[], intervalMs: number, slackMs: number, burst = 1): void {
     const run = this.#run;
     const endAt = starts.at(-1)?.at ?? 0;
     const delayedOf = new Map<string, number>();
@@ -77,12 +80,13 @@ export class RateChecker {
         delayed++;
       }
       const spanMs = endAt - at;
-      const allowed = Math.floor((spanMs + slackMs + TRANSIT_MS) / intervalMs) + 1;
+      const allowed = Math.floor((spanMs + slackMs + TRANSIT_MS) / intervalMs) + burst;
       if (count > allowed + delayed)
         run.violation(
           `J-RATE: ${what} has ${count} starts in ${spanMs} ms, one is due each ${intervalMs} ms, and ${delayed} may be delayed`,
         );
       if (count > allowed) run.mark(`a fault bunched the starts of ${what}`);
+      if (burst > 2 && count === burst && spanMs < intervalMs) run.mark(`a whole burst of ${what}`);
       if (count === 4 && spanMs <= count * intervalMs) run.mark(`${what} at its rate`);
     }
   }

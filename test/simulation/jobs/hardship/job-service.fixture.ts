@@ -1,12 +1,12 @@
 /** The producers and workers of one job queue in a {@link RecipeWorld}, with the checks that all hardships share. */
 import { hasCode, isRetryable } from 'zookeeper-client-ts';
 import {
-  type ActiveJob,
   type AddedJob,
   type JobOptions,
   JobQueue,
   type JobQueueOptions,
   OwnershipLostError,
+  type ResumableJob,
   type WorkOptions,
 } from 'zookeeper-recipes-ts';
 import type { Activity, Wait } from '../../../support/simulator/harm/harm.ts';
@@ -24,10 +24,10 @@ export interface JobServiceOptions extends JobCheckerOptions {
   readonly expects?: (error: unknown, actor: Actor) => boolean;
   readonly hasFollowUp?: (value: string) => boolean;
   /** Two attempts with the same name are a repeat. Default: the job's value. */
-  readonly nameOf?: (actor: Actor, job: ActiveJob<Task>) => string;
+  readonly nameOf?: (actor: Actor, job: ResumableJob<Task>) => string;
   readonly onStart?: (attempt: Attempt) => void;
   /** Whether the program has given the job's signal a reason to fire. */
-  readonly mayAbort?: (job: ActiveJob<Task>) => boolean;
+  readonly mayAbort?: (job: ResumableJob<Task>) => boolean;
   /** Whether several jobs of one key may run at once. */
   readonly sharesKeys?: boolean;
   readonly isPaused?: () => boolean;
@@ -35,7 +35,7 @@ export interface JobServiceOptions extends JobCheckerOptions {
 
 export interface Attempt {
   readonly actor: Actor;
-  readonly job: ActiveJob<Task>;
+  readonly job: ResumableJob<Task>;
   readonly activity: Activity;
   /** It may be aborted and repeated, also while it still runs. */
   isExcused: boolean;
@@ -47,7 +47,7 @@ export class Planned extends Error {
 }
 
 /** The jobs of a schedule share their data. */
-export const valueOfJob = ({ id, data, schedule }: ActiveJob<Task>): string =>
+export const valueOfJob = ({ id, data, schedule }: ResumableJob<Task>): string =>
   schedule === undefined ? data.value : id;
 
 export class JobService {
@@ -126,7 +126,7 @@ export class JobService {
     actor: Actor,
     queue: Queue,
     options: WorkOptions<number | number[]>,
-    body: (job: ActiveJob<Task>) => Promise<unknown>,
+    body: (job: ResumableJob<Task>) => Promise<unknown>,
     isOver = () => this.isOver,
   ): Promise<void> {
     const stop = queue.work((job) => this.#perform(actor, queue, job, body), options);
@@ -171,7 +171,12 @@ export class JobService {
     }
   }
 
-  async #perform(actor: Actor, queue: Queue, job: ActiveJob<Task>, body: (job: ActiveJob<Task>) => Promise<unknown>) {
+  async #perform(
+    actor: Actor,
+    queue: Queue,
+    job: ResumableJob<Task>,
+    body: (job: ResumableJob<Task>) => Promise<unknown>,
+  ) {
     const run = this.#run;
     const { nameOf, hasFollowUp, onStart, mayAbort } = this.#options;
     const { key } = job.data;
