@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Reader } from '../../requests/reader.ts';
 import type { Folder } from '../store/listing.ts';
-import { Pages, type Section } from './pages.ts';
+import { Pages, type Section, walk } from './pages.ts';
 
 const COUNT = 30_000;
 const digits = (value: number, length: number) => value.toString(36).padStart(length, '0');
@@ -39,4 +39,13 @@ it.each<[string, Omit<Section, 'folders'>[], string[]]>([
   for (let offset = 0; offset <= expected.length; offset += 1000)
     expect(await pages.read(reader, sections, { offset, limit: 1000 })).toEqual(expected.slice(offset, offset + 1000));
   expect(listed.folders).toBeLessThanOrEqual(2 * sections.length * folders.length);
+});
+
+it.each(['time', 'newest'] as const)('a walk by %s goes on beyond the last page, in parts', async (order) => {
+  const names = Array.from({ length: 110_003 }, (_, time) => `${digits(time, 9)}-`);
+  const folders = [{ folder: '0', size: names.length } as Folder];
+  const parts = [];
+  for await (const part of walk({ children: async (_) => names } as Reader, [{ folders, order }])) parts.push(part);
+  expect(parts.map(({ length }) => length)).toEqual([110_000, 3]);
+  expect(parts[1]).toEqual(order === 'time' ? names.slice(-3) : names.slice(0, 3).reverse());
 });

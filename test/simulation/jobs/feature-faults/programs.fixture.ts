@@ -127,6 +127,15 @@ class Programs {
     );
   }
 
+  /** The limits and the unfinished jobs, to explain a failure. */
+  describe(): string {
+    const tree = this.#tree;
+    const toLine = (job: StoredJob) =>
+      `${job.ticket.name} of ${job.key}: ${tree.shelfOf(job) ?? 'running'}, due in ${job.ticket.dueAt - this.#run.serverTime} ms`;
+    const seats = this.leftovers.map((name) => `${name} ${tree.text(`${EXTENSION}/${name}`)}`);
+    return [tree.text(`${EXTENSION}/settings`), ...seats, ...tree.unfinished.map(toLine)].join('\n');
+  }
+
   async play(actor: Actor): Promise<void> {
     const index = this.#run.actors.indexOf(actor);
     // Nothing may depend on a client's wall clock.
@@ -382,7 +391,8 @@ export async function runPrograms(life: Life, tenancy: Tenancy): Promise<Marks> 
     await programs.service.play((actor) => programs.play(actor));
   } catch (cause) {
     const isLate = /not done: /.test(String(cause)) && !/ at [\d.]+ ms: /.test(String(cause));
-    throw isLate ? new Error(`J-LEAK: [${programs.leftovers}] stay: ${cause}`, { cause }) : cause;
+    const leak = isLate ? `J-LEAK: [${programs.leftovers}] stay: ` : '';
+    throw new Error(`${leak}${cause}\n${programs.describe()}`, { cause });
   }
   return await programs.service.finish();
 }

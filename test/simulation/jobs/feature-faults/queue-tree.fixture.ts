@@ -118,7 +118,7 @@ export class QueueTree {
       .map((name) => before.claims.find((claim) => claim.name === name) ?? this.#readClaim(name, jobs));
     const { paused, limits = {} } = this.header<{ paused?: number; limits?: JobLimits }>(`${EXTENSION}/settings`);
     const isExtended = this.text(EXTENSION) !== undefined;
-    const isPaused = isExtended ? paused === 1 : this.text(`${QUEUE}/active`) === undefined;
+    const isPaused = isExtended ? paused === 1 || paused === 3 : this.text(`${QUEUE}/active`) === undefined;
     const after = { jobs, claims, isExtended, isPaused, limits };
     const started = claims.filter((claim) => !before.claims.includes(claim));
     const written = records

@@ -1,9 +1,9 @@
-/** `removeAll` and `retryAll`. */
-import { describe, expect, it } from 'vitest';
+/** `removeAll` and `retryAll`, and the `where` that they share with `getJobs`. */
+import { describe, expect, it, vi } from 'vitest';
 import { Permission } from 'zookeeper-client-ts';
 import { numbers } from '../../../support/recipes/queue.fixture.ts';
 import { NO_JOBS } from '../jobs.fixture.ts';
-import { invalid, withFeatures } from './features.fixture.ts';
+import { invalid, withFeatures, withLimits } from './features.fixture.ts';
 
 describe('removeAll', () => {
   const STATES = ['waiting', 'delayed', 'failed', 'done'] as const;
@@ -37,6 +37,30 @@ describe('removeAll', () => {
     expect(await counts()).toEqual({ ...NO_JOBS, waiting: 5, delayed: 1 });
     expect(await ask((queue) => queue.removeAll('waiting'))).toBe(5);
     expect([run.childrenAt('/jobs/jobs'), run.childrenAt('/jobs/keys')]).toEqual([['later'], ['other']]);
+  });
+
+  it.each([
+    ['waiting', { concurrency: 2 }],
+    ['delayed', { concurrency: 2 }],
+    ['waiting', { concurrency: 2, rate: { max: 1, perMs: 600_000, burst: 2 } }],
+    ['delayed', { concurrency: 3, rate: { max: 1, perMs: 600_000, burst: 2 } }],
+  ] as const)("takes the %s jobs by their own time, under a key's %j", async (state, perKey) => {
+    const { run, serve, add, ask, info } = await withLimits({ perKey });
+    await serve({ concurrency: 5, retryPauseMs: 600_000 });
+    await add('running', 'hold', { key: 'k' });
+    await add('delayed in its seat', 'fail', { key: 'k' });
+    await add('waiting for the limit', 'ok', { key: 'k' });
+    await add('delayed in the line', 'ok', { key: 'k', delayMs: 600_000 });
+    await add('waiting in the line', 'ok', { key: 'k', delayMs: 1 });
+    await add('delayed with the key', 'ok', { key: 'other', delayMs: 600_000 });
+    const parked = await info('waiting for the limit');
+    expect(parked).toMatchObject({ state: 'waiting', dueAt: parked?.addedAt });
+    expect(await ask((queue) => queue.promote('waiting for the limit'))).toBe(false);
+    const listed = await ask((queue) => queue.getJobs(state));
+    expect(listed.some(({ id }) => id === parked?.id)).toBe(state === 'waiting');
+    const others = run.childrenAt('/jobs/jobs').filter((id) => !id.startsWith(state));
+    await ask((queue) => queue.removeAll(state));
+    expect(run.childrenAt('/jobs/jobs')).toEqual(others);
   });
 
   it('passes the key of a delayed job on, and rejects those who wait for it', async () => {
@@ -134,6 +158,74 @@ describe('retryAll', () => {
     await run.runFor(500);
     await run.perform(() => stop());
     expect([await ask((queue) => queue.retryAll('failed')), await counts()]).toEqual([3, { ...NO_JOBS, waiting: 3 }]);
+  });
+});
+
+describe('where', () => {
+  const isOdd = ({ id }) => Number(id.at(-1)) % 2 === 1;
+  const CALLS = ['getJobs', 'retryAll', 'removeAll'] as const;
+
+  it('sees each job of each state as getJobs gives it, and selects for every call', async () => {
+    const { serve, addEach, ask, counts } = await withFeatures();
+    await serve({ attempts: 1, concurrency: 6 });
+    const kinds = {
+      done: ['ok'],
+      failed: ['fail'],
+      running: ['hold'],
+      delayed: ['ok', { delayMs: 600_000 }],
+      waiting: ['ok', { key: 'k' }],
+    };
+    for (const [state, how] of Object.entries(kinds)) {
+      await addEach(
+        numbers(6).map((n) => state + n),
+        ...how,
+      );
+      const all = await ask((queue) => queue.getJobs(state));
+      const seen = [];
+      const where = (job) => seen.push(job) && isOdd(job);
+      const page = await ask((queue) => queue.getJobs(state, { where, offset: 1, limit: 1 }));
+      const second = all.filter(isOdd)[1];
+      expect([page, seen.splice(0)]).toEqual([[second], all.slice(0, all.indexOf(second) + 1)]);
+      if (state === 'running') continue;
+      expect([await ask((queue) => queue.removeAll(state, { where })), new Set(seen)]).toEqual([3, new Set(all)]);
+      expect(await ask((queue) => queue.getJobs(state))).toEqual(all.filter((job) => !isOdd(job)));
+    }
+    expect(await ask((queue) => queue.retryAll('failed', { where: ({ id }) => id === 'failed2' }))).toBe(1);
+    expect(await counts()).toEqual({ done: 3, failed: 2, running: 6, delayed: 3, waiting: 4 });
+  });
+
+  it('changes nothing if it is no function, is async, throws, or is aborted', async () => {
+    const { serve, addEach, ask, counts } = await withFeatures();
+    await addEach(numbers(3), 'fail');
+    await (await serve({ attempts: 1 }))();
+    for (const method of CALLS) {
+      const call = (options) =>
+        expect(
+          ask((queue) => queue[method]('failed', options)),
+          method,
+        ).rejects;
+      for (const where of [null, 'text', { key: 'k' }, async () => false, () => Promise.reject(new Error('late'))])
+        await call({ where }).toMatchObject(invalid('where'));
+      await call({ where: ({ result }) => result.missing }).toBeInstanceOf(TypeError);
+      const stop = new AbortController();
+      const where = vi.fn(() => !stop.abort('stopped'));
+      await call({ where, signal: stop.signal }).toBe('stopped');
+      expect(where).toHaveBeenCalledOnce();
+    }
+    expect(await counts()).toEqual({ ...NO_JOBS, failed: 3 });
+  });
+
+  it('spares a job that is promoted or replaced after it has matched', async () => {
+    const { run, addEach, ask } = await withFeatures();
+    await addEach(numbers(3), 'ok', { delayMs: 600_000 });
+    await ask((queue) => {
+      const changes = [
+        () => queue.promote('0'),
+        () => queue.add('new', { id: '1', ifKnown: 'replace', delayMs: 600_000 }),
+      ];
+      return queue.removeAll('delayed', { where: ({ id }) => !void changes[id]?.() });
+    });
+    expect(run.childrenAt('/jobs/jobs')).toEqual(['0', '1']);
   });
 });
 

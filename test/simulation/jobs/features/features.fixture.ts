@@ -1,7 +1,9 @@
 /** A queue whose handlers a test ends by hand. The first client works, and the other one calls. */
+
 import { expect } from 'vitest';
 import { CuratorFramework, Permission, RetryNTimes } from 'zookeeper-client-ts';
-import type { ActiveJob, JobOptions, JobQueue, JobQueueOptions, WorkOptions } from 'zookeeper-recipes-ts';
+import type { JobLimits, JobOptions, JobQueue, JobQueueOptions, ResumableJob, WorkOptions } from 'zookeeper-recipes-ts';
+import type { ConnectedOptions } from '../../../support/recipes/clients.fixture.ts';
 import { newJobs, treeAt, withJobs } from '../jobs.fixture.ts';
 
 /** Whatever needs no timer has happened after so long. */
@@ -12,7 +14,7 @@ export const EXTRAS = '/jobs/layout-2';
 
 export interface Run {
   readonly id: string;
-  readonly job: ActiveJob<string>;
+  readonly job: ResumableJob<string>;
   /** By the servers' clock. */
   readonly at: number;
   finish(result: unknown): void;
@@ -22,13 +24,13 @@ export interface Run {
 export type Features = Awaited<ReturnType<typeof withFeatures>>;
 
 /** A job with the data `hold` runs until the test ends it. One with `fail` throws. Any other returns its data. */
-export async function withFeatures(options: JobQueueOptions<string> = {}) {
-  const world = await withJobs({ partitions: 1, ...options });
+export async function withFeatures(options: JobQueueOptions<string> = {}, clients: ConnectedOptions = {}) {
+  const world = await withJobs({ partitions: 1, ...options }, clients);
   const { run, jobs, others } = world;
   const now = () => run.other.clock.wallTime();
   /** In the order of their starts. */
   const runs: Run[] = [];
-  const handler = (job: ActiveJob<string>) =>
+  const handler = (job: ResumableJob<string>) =>
     new Promise((finish, fail) => {
       runs.push({ id: job.id, job, at: now(), finish, fail });
       if (job.data === 'fail') fail(new Error('planned'));
@@ -110,6 +112,14 @@ export async function withFeatures(options: JobQueueOptions<string> = {}) {
         await run.other.create('/zookeeper/quota/jobs/zookeeper_stats', { data: 'count=0,bytes=0' });
       }),
   };
+}
+
+export async function withLimits(limits: JobLimits) {
+  const world = await withFeatures();
+  const configure = (next: JobLimits) => world.ask((queue) => queue.configure(next));
+  await configure(limits);
+  const running = async () => (await world.counts()).running;
+  return { ...world, configure, running };
 }
 
 /** Records the events about jobs, each as its name and the job's id. */

@@ -1,20 +1,12 @@
 /** The limits of a queue, for all its workers together, and for each key. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { JobLimits } from 'zookeeper-recipes-ts';
 import { numbers } from '../../../support/recipes/queue.fixture.ts';
 import { NO_JOBS } from '../jobs.fixture.ts';
-import { EXTRAS, gapsOf, invalid, withFeatures } from './features.fixture.ts';
+import { EXTRAS, gapsOf, invalid, withFeatures, withLimits } from './features.fixture.ts';
 
 const EACH_SECOND = { max: 1, perMs: 1_000 };
 const HOUR = 3_600_000;
-
-async function withLimits(limits: JobLimits) {
-  const world = await withFeatures();
-  const configure = (next: JobLimits) => world.ask((queue) => queue.configure(next));
-  await configure(limits);
-  const running = async () => (await world.counts()).running;
-  return { ...world, configure, running };
-}
 
 describe('a rate', () => {
   it('spaces the starts of all workers, counts each attempt, and saves up none', async () => {
@@ -72,6 +64,40 @@ describe('a rate', () => {
       expect(gapsOf(runs).filter((ms) => ms < 700).length).toBeLessThanOrEqual(1);
     },
   );
+});
+
+describe('a burst', () => {
+  it.each([
+    ['the queue', 10_000],
+    ['the queue', 100],
+    ['a key', 10_000],
+  ])('of %s, with a start each %d ms, is used at once, and saved up again to its size', async (whose, perMs) => {
+    const rate = { max: 1, perMs, burst: 3 };
+    const { run, serve, addEach, runs } = await withLimits(whose === 'a key' ? { perKey: { rate } } : { rate });
+    await serve({ concurrency: 5 });
+    for (const round of ['a', 'b']) {
+      await addEach(
+        numbers(5).map((n) => round + n),
+        'ok',
+        { key: whose === 'a key' ? 'k' : undefined },
+      );
+      await run.runFor(7 * perMs);
+      expect(gapsOf(runs.splice(0))).toEqual([0, 0, perMs, perMs]);
+    }
+  });
+
+  it('is not used up by the workers that reach for a job in vain', async () => {
+    const { run, serveElsewhere, add, runs } = await withLimits({ rate: { max: 1, perMs: HOUR, burst: 4 } });
+    const seen = [];
+    for (const id of numbers(5)) {
+      const kills = [await serveElsewhere(), await serveElsewhere()];
+      await add(id);
+      await run.runFor(2_000);
+      seen.push(runs.length);
+      for (const kill of kills) await kill();
+    }
+    expect(seen).toEqual([1, 2, 3, 4, 4]);
+  });
 });
 
 describe('a concurrency', () => {
@@ -263,6 +289,37 @@ describe('configure', () => {
     expect(await ask((queue) => Promise.all([queue.getLimits(), queue.isPaused()]))).toEqual([{}, true]);
   });
 
+  it('warns of each limit that ends, in the caller and in the workers', async () => {
+    const lines: string[] = [];
+    const logger = {
+      debug: vi.fn(),
+      info: vi.fn(),
+      error: vi.fn(),
+      warn: (...parts) => lines.push(JSON.stringify(parts)),
+    };
+    const { run, jobs, serve, add, soon } = await withFeatures({}, { logger });
+    const toldAfter = async (call: () => Promise<unknown>) => {
+      await run.perform(call);
+      await soon();
+      return lines.splice(0).flatMap((line) => /no longer has (.*?: \w+)/.exec(line)?.[1] ?? []);
+    };
+    const rate = { ...EACH_SECOND, burst: 2 };
+    const all = { rate, concurrency: 2, perKey: { concurrency: 2, rate, fair: true, ordered: false } };
+    expect(await toldAfter(() => jobs.configure(all))).toEqual([]);
+    expect(await toldAfter(() => jobs.configure({ ...all, concurrency: 9 }))).toEqual([]);
+    expect(await toldAfter(() => jobs.configure({ rate: EACH_SECOND }))).toEqual([
+      'rate.burst, concurrency, perKey.concurrency, perKey.rate, perKey.fair, perKey.ordered, perKey.rate.burst: this',
+    ]);
+    await serve();
+    await serve();
+    expect(await toldAfter(() => jobs.configure({}))).toEqual(['rate: somebody']);
+    await toldAfter(() => jobs.configure({ concurrency: 1 }));
+    await run.perform(() => jobs.destroy());
+    await add('a');
+    await run.runFor(2_000);
+    expect(await toldAfter(async () => undefined)).toEqual(['concurrency: somebody']);
+  });
+
   it('refuses impossible limits, and keeps the former ones', async () => {
     const { ask, configure } = await withLimits({ concurrency: 2 });
     const impossible: [string, unknown][] = [
@@ -278,6 +335,9 @@ describe('configure', () => {
       ['rate.max', { rate: { max: 0.5, perMs: 1 } }],
       ['rate.perMs', { rate: { max: 1 } }],
       ['rate.perMs', { rate: { max: 1, perMs: 32 * 24 * HOUR } }],
+      ['rate.burst', { rate: { ...EACH_SECOND, burst: 0 } }],
+      ['perKey.rate.burst', { perKey: { rate: { ...EACH_SECOND, burst: 1.5 } } }],
+      ['ordered', { perKey: { ordered: 'false' } }],
       ['perKey', { perKey: true }],
       ['perKey.concurrency', { perKey: { concurrency: 257 } }],
       ['perKey.concurrency', { perKey: { concurrency: Number.POSITIVE_INFINITY } }],
