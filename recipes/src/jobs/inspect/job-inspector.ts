@@ -100,7 +100,7 @@ export class JobInspector<T, Result> {
     if (survey === undefined) return [];
     const jobs: JobInfo<T, Result>[] = [];
     for (const group of inGroups(await this.#list(survey, state, page)))
-      jobs.push(...(await this.#read(survey, state, group)));
+      for (const job of await this.#read(survey, state, group)) jobs.push(job);
     return jobs;
   }
 

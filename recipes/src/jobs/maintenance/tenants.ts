@@ -66,9 +66,11 @@ export class Tenants {
       reader.data(path),
     ]);
     if (isParked || !isThere) return;
-    const behind: Ticket[] = [];
+    let behind: Ticket[] = [];
     for await (const links of key === undefined ? [] : new KeyLinks(reader, path, key).inOrder())
-      if (behind.push(...links.flatMap(({ ticketName }) => readTicket(ticketName) ?? [])) >= LOOK_AHEAD) break;
+{ behind = behind.concat(links.flatMap(({ ticketName }) => readTicket(ticketName) ?? []));
+ if (behind.length >= LOOK_AHEAD) break;
+}
     await commits.readTime();
     // The holder goes last, so that its key passes them all.
     const early = [...behind.filter((ticket) => !isDue(ticket, commits.time.earliest)), holder];

@@ -157,7 +157,7 @@ async function* list(scope: BulkScope, state: BulkState, shelf: Shelf, before: n
     for (const some of inGroups(names)) {
       const entries = toEntries(some, state);
       const areInState = await Promise.all(entries.map(isInState));
-      wanted.push(...entries.filter((_, index) => areInState[index]));
+      for (const [index, entry] of entries.entries()) if (areInState[index]) wanted.push(entry);
       while (wanted.length >= CHANGES_MAX) yield wanted.splice(0, CHANGES_MAX);
     }
     yield wanted;

@@ -303,7 +303,7 @@ it('every writer of a record keeps the fields of later versions', async () => {
     ['completion', 'done', () => ask((queue) => queue.retry('a')).then(() => finish('a'))],
     [
       'the rate of its key',
-      'delayed',
+      'waiting',
       async () => {
         await ask((queue) => queue.configure({ perKey: { rate: { max: 1, perMs: 60_000 } } }));
         await ask((queue) => queue.remove('first'));
