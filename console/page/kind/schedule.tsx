@@ -85,7 +85,10 @@ function History({ hello, ensemble, recipe: { path, details }, now }: ViewProps 
   const button = (name: string, verb: string) => {
     const action = { kind: 'action', path, name, id: '', state: '' } as const;
     return (
-      <button type="button" onClick={() => setOffer({ action, title: `${verb}: ${path}`, verb })}>
+      <button
+        type="button"
+        onClick={() => setOffer({ action, title: `${verb}: ${path}`, verb, isDangerous: name === 'remove' })}
+      >
         {verb}
       </button>
     );
@@ -96,6 +99,7 @@ function History({ hello, ensemble, recipe: { path, details }, now }: ViewProps 
         <h2 class="grow">Last runs</h2>
         {hello.allowsWrites && button('run-now', 'Run now')}
         {hello.allowsWrites && (details.isPaused ? button('resume', 'Resume') : button('pause', 'Pause'))}
+        {hello.allowsWrites && !details.hasLeader && button('remove', 'Remove')}
       </div>
       {details.runs.length > 0 ? <Runs details={details} now={now} /> : <Empty title="No run is recorded yet" />}
       {offer && <ActionDialog offer={offer} ensemble={ensemble} onClose={() => setOffer(undefined)} />}

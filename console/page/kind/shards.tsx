@@ -1,7 +1,9 @@
+import { useState } from 'preact/hooks';
 import type { ShardKey, ShardsContents, ShardsDetails } from '../../src/kind/shards.ts';
 import { counted } from '../../src/wording.ts';
 import { ago, duration, number } from '../format.ts';
 import { type CardProps, hasTrouble, type Look } from '../look.ts';
+import { ActionDialog, type Offer } from '../part/action-dialog.tsx';
 import { Contents, Marks } from '../part/contents.tsx';
 import { Choices, Facts, Notice } from '../part/controls.tsx';
 import { hrefTo } from '../route.ts';
@@ -55,9 +57,11 @@ function Body({ recipe: { active, details, troubles }, now }: CardProps<ShardsDe
 }
 
 function SharesAndKeys(props: ViewProps & CardProps<ShardsDetails>) {
-  const { route, recipe, now } = props;
-  const { details } = recipe;
+  const { hello, ensemble, route, recipe, now } = props;
+  const { path, active, details } = recipe;
+  const [offer, setOffer] = useState<Offer>();
   if (details === undefined) return null;
+  const action = { kind: 'action', path, name: 'remove', id: '', state: '' } as const;
   const chosen = details.shares.filter(({ filter }) => filter === route.state);
   return (
     <>
@@ -79,7 +83,16 @@ function SharesAndKeys(props: ViewProps & CardProps<ShardsDetails>) {
             ...chosen.map(({ filter, label, owned, awaited }) => [filter, label, owned + awaited] as const),
           ]}
         />
+        {hello.allowsWrites && active === 0 && (
+          <button
+            type="button"
+            onClick={() => setOffer({ action, title: `Remove: ${path}`, verb: 'Remove', isDangerous: true })}
+          >
+            Remove
+          </button>
+        )}
       </Contents>
+      {offer && <ActionDialog offer={offer} ensemble={ensemble} onClose={() => setOffer(undefined)} />}
     </>
   );
 }

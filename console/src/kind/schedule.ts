@@ -4,8 +4,9 @@ import type { Action } from '../api.ts';
 import { Refusal } from '../refusal.ts';
 import { type Kind, type Plan, type Source, WRITE_LIMIT } from '../site/kind.ts';
 import { lineAt, lossInLine } from '../site/line.ts';
+import { planScheduleRemoval } from '../site/retirement.ts';
 import { hasSibling, isBeside, NOBODY, siblingWithout } from '../site/site.ts';
-import { readScheduleFacts, type ScheduleFacts, troublesOfSchedule } from '../trouble/schedule.ts';
+import { mayRejoin, readScheduleFacts, type ScheduleFacts, troublesOfSchedule } from '../trouble/schedule.ts';
 import { largest } from '../trouble/trouble.ts';
 import { counted } from '../wording.ts';
 
@@ -53,8 +54,18 @@ const AFTER_PAUSE = {
   all: 'All runs that it has missed start now, one after the other.',
 };
 
-async function plan({ client, recipe: { path }, signal }: Source, { name }: Action): Promise<Plan> {
+async function plan(source: Source, { name }: Action): Promise<Plan> {
+  const { client, signal } = source;
+  const { path } = source.recipe;
   const facts = await readScheduleFacts(client, path, signal);
+  if (name === 'remove') {
+    if (facts && !facts.hasLeader && mayRejoin(facts, Date.now()))
+      throw new Refusal(
+        409,
+        `A run of ${path} has just failed, and its instance may come back. Try again in a minute.`,
+      );
+    return await planScheduleRemoval(source, { state: path + STATE, lastRun: path + LAST_RUN });
+  }
   if (facts?.catchUp === undefined)
     throw new Refusal(409, `No instance that takes requests has run ${path} yet. Nothing was written.`);
   const { hasLeader, runningSince, retry, isPaused, catchUp } = facts;
@@ -83,6 +94,6 @@ async function plan({ client, recipe: { path }, signal }: Source, { name }: Acti
     case 'resume':
       return toPlan('resume', 'Resumed', [`${path} runs again as planned.`, AFTER_PAUSE[catchUp]]);
     default:
-      throw new Refusal(400, 'The actions of a schedule are run-now, pause and resume.');
+      throw new Refusal(400, 'The actions of a schedule are run-now, pause, resume and remove.');
   }
 }

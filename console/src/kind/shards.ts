@@ -1,7 +1,9 @@
 /** No znode has the shares, so the card counts the owners of all keys. The list reads only the keys that it shows. */
 import { joinPath } from 'zookeeper-client-ts';
 import { CONTENTS_PAGE_SIZE, type ContentsQuery } from '../api.ts';
+import { Refusal } from '../refusal.ts';
 import type { Found, Kind, Source } from '../site/kind.ts';
+import { planShardsRemoval } from '../site/retirement.ts';
 import { Census, type Contender, type Identity, type KeyLine, toMember } from '../site/shards-census.ts';
 import { hasChild, type Site, toLabel } from '../site/site.ts';
 import { troublesOfShards } from '../trouble/shards.ts';
@@ -59,6 +61,10 @@ export const shards: Kind<ShardsDetails, ShardsContents> = {
     details ? troublesOfShards({ instances: active, unowned: details.unowned }) : [],
   readCard,
   readContents,
+  async plan(source, { name }) {
+    if (name !== 'remove') throw new Refusal(400, 'The only action of shards is remove.');
+    return await planShardsRemoval(source);
+  },
 };
 
 const LAYOUT = 1;

@@ -129,7 +129,7 @@ export class Census {
   }
 }
 
-const unlessGone = <T>(read: Promise<T>): Promise<T | undefined> =>
+export const unlessGone = <T>(read: Promise<T>): Promise<T | undefined> =>
   read.catch((error: unknown) => {
     if (!hasCode(error, 'NO_NODE')) throw error;
     return undefined;
