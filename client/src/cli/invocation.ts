@@ -6,6 +6,7 @@ import { hasCode } from '../errors.ts';
 import { parseConnectString } from '../session/connect-string.ts';
 import type { Commands } from './commands/command.ts';
 import type { ShellOptions } from './commands/shell-options.ts';
+import { readLongOptions } from './long-options.ts';
 
 /** The output format: Apache ZooKeeper's text, one JSON object per line, or bare results. */
 export type OutputForm = 'text' | 'json' | 'raw';
@@ -37,6 +38,8 @@ export function parseInvocation(
   let form: OutputForm = 'text';
   let frameBytes = maxBufferOf(`${env.CLIENT_JVMFLAGS ?? ''} ${env.JVMFLAGS ?? ''}`);
   let configurationFile: string | undefined;
+  /** The one flag of a command that people also put before it. */
+  let limit: string[] = [];
   let at = 0;
   for (; at < words.length; at++) {
     const option = words[at] ?? '';
@@ -92,7 +95,8 @@ export function parseInvocation(
         if (configurationFile === undefined) return withoutValue(option);
         break;
       default:
-        return { kind: 'refused', problem: `unknown option: ${option}` };
+        if (limit.length > 0 || !/^--?limit(=|$)/.test(option)) return unknown(option);
+        limit = option.includes('=') ? [option] : [option, words[++at] ?? ''];
     }
   }
   const frameBytesMax = frameBytes && toFrameBytes(frameBytes.value);
@@ -103,10 +107,12 @@ export function parseInvocation(
     };
   }
   const command = extra[words[at] ?? ''];
+  if (limit[0] !== undefined && !(command?.kind === 'client' && command.flags?.limit)) return unknown(limit[0]);
+  const own = readLongOptions([...words.slice(at, at + 1), ...limit, ...words.slice(at + 1)], extra);
   timeoutMs ??=
     command?.kind === 'program' ? (command.timeoutMsFor?.(words.slice(at + 1)) ?? command.timeoutMs) : 30_000;
   const options = { connectString, timeoutMs, canBeReadOnly, waitsForConnection, frameBytesMax };
-  return { kind: 'shell', options, configurationFile, form, command: words.slice(at) };
+  return { kind: 'shell', options, configurationFile, form: own.form ?? form, command: own.words };
 }
 
 /** As in Java, the last occurrence wins. */
@@ -120,6 +126,8 @@ export function toFrameBytes(text: string): number | undefined {
   const bytes = /^(\d+|0x[0-9a-f]+)$/i.test(text) ? Number(text) : 0;
   return bytes >= 1024 && bytes <= 0x7fff_ffff ? bytes : undefined;
 }
+
+const unknown = (option: string): Invocation => ({ kind: 'refused', problem: `unknown option: ${option}` });
 
 const withoutValue = (option: string): Invocation => ({
   kind: 'refused',

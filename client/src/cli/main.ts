@@ -15,7 +15,7 @@ import { CommandError, ExitCode, toFailure } from './commands/command-error.ts';
 import { argumentsOf, commandTable, helpLines, PROGRAM_USAGE } from './commands/commands.ts';
 import { HistoryFile, historyPath } from './history-file.ts';
 import { Interruption } from './interruption.ts';
-import { type Invocation, parseInvocation } from './invocation.ts';
+import { type Invocation, type OutputForm, parseInvocation } from './invocation.ts';
 import { jsonPrinter, type Printer, rawPrinter, textPrinter } from './printer.ts';
 import { type ProcessTerminal, processTerminal } from './process-terminal.ts';
 import { Shell } from './shell.ts';
@@ -75,7 +75,8 @@ async function runShell(invocation: ShellInvocation, terminal: ProcessTerminal, 
   const { signal } = interruption;
   const printer = toPrinter(invocation, terminal, signal);
   const readInput = command.length > 0 ? () => buffer(terminal.input) : undefined;
-  await using shell = new Shell(options, printer, { readInput, extra });
+  const printerFor = (form: OutputForm) => toPrinter({ ...invocation, form }, terminal, signal);
+  await using shell = new Shell(options, printer, { readInput, extra, printerFor });
   signal.addEventListener('abort', () => void shell.close());
   if (await shell.isReady()) {
     if (command.length > 0) {

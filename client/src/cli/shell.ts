@@ -17,6 +17,7 @@ import { CommandError, ExitCode, toFailure } from './commands/command-error.ts';
 import { splitLine } from './commands/command-line.ts';
 import { argumentsOf, type CommandTable, commandTable, helpLines, usageLines, usageOf } from './commands/commands.ts';
 import type { ShellOptions } from './commands/shell-options.ts';
+import { readLongOptions } from './long-options.ts';
 import { permissionHint } from './permission-hint.ts';
 import type { Printer } from './printer.ts';
 
@@ -34,6 +35,8 @@ export interface ShellMachine {
   readonly readInput?: (() => Promise<Buffer>) | undefined;
   /** Commands beside those of this package. */
   readonly extra?: Commands | undefined;
+  /** For a line with a `--json` or `--raw` of its own. */
+  readonly printerFor?: ((form: 'json' | 'raw') => Printer) | undefined;
 }
 
 export class Shell implements ShellAccess, AsyncDisposable {
@@ -124,12 +127,14 @@ export class Shell implements ShellAccess, AsyncDisposable {
 
   /** Runs one command and prints its result. */
   async run(typed: readonly string[]): Promise<void> {
+    const { words, form } = readLongOptions(typed, this.#machine.extra);
+    const printer = (form && this.#machine.printerFor?.(form)) ?? this.#printer;
     try {
-      await this.#printer.answer(await this.#perform(typed));
+      await printer.answer(await this.#perform(words));
       // `quit` keeps the exit code of the previous command.
       if (!this.isOver) this.#exitCode = ExitCode.OK;
     } catch (error) {
-      this.fail(error, await this.#hintFor(error, typed[0]));
+      this.fail(error, await this.#hintFor(error, typed[0]), printer);
     }
   }
 
@@ -185,7 +190,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
     const typed = splitLine(line);
     if (typed[0] === 'redo') throw new CommandError('No redoing redos');
     this.#history[this.#history.length - 1] = line;
-    return this.#perform(typed);
+    return this.#perform(readLongOptions(typed, this.#machine.extra).words);
   }
 
   // Internals.
@@ -231,12 +236,12 @@ export class Shell implements ShellAccess, AsyncDisposable {
   }
 
   /** Prints a failure and sets the exit code. @throws the error itself if it is unexpected */
-  fail(error: unknown, hint?: string): void {
+  fail(error: unknown, hint?: string, printer = this.#printer): void {
     const plain = toFailure(error);
     const detail = hint ?? this.#zookeeper.authFailure?.message;
     const failure = detail === undefined ? plain : { ...plain, message: `${plain.message}\n${detail}` };
     this.#exitCode = failure.exitCode;
-    this.#printer.failure(failure, failure.exitCode === ExitCode.COMMAND_NOT_FOUND ? usageLines(this.commands) : []);
+    printer.failure(failure, failure.exitCode === ExitCode.COMMAND_NOT_FOUND ? usageLines(this.commands) : []);
   }
 
   #open(): ZooKeeper {
