@@ -1,7 +1,7 @@
 /** The URL holds the state of every view: `#/tree?ensemble=prod&path=/app&open=/app`. */
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-const PARAMETERS = ['ensemble', 'path', 'filter', 'kind', 'state', 'id', 'page', 'as'] as const;
+const PARAMETERS = ['ensemble', 'path', 'filter', 'kind', 'state', 'group', 'id', 'page', 'as'] as const;
 
 export type Route = Readonly<Record<(typeof PARAMETERS)[number] | 'view', string>> & {
   readonly open: readonly string[];
@@ -18,6 +18,7 @@ function currentRoute(): Route {
     filter: text('filter'),
     kind: text('kind'),
     state: text('state'),
+    group: text('group'),
     id: text('id'),
     page: text('page'),
     as: text('as'),

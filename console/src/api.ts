@@ -49,6 +49,8 @@ export interface ContentsQuery {
   /** Unless it is empty, only the entry with this id is read, and with all its data. */
   readonly id: string;
   readonly from: number;
+  /** The id of a {@link JobGroup}, whose jobs are listed in place of the state's. */
+  readonly group?: string;
 }
 
 export interface Report {
@@ -188,6 +190,7 @@ export interface Selected {
   readonly value: Value | undefined;
   /** Undefined until the first read is over. */
   readonly contents: ContentsReport | undefined;
+  readonly jobSearch?: JobSearchStatus | undefined;
 }
 
 export interface ContentsReport<Contents = unknown> {
@@ -250,6 +253,29 @@ export interface SearchStatus {
   readonly sealed: number;
   readonly matching: number;
   readonly matches: readonly string[];
+}
+
+export const JOB_STATES = ['waiting', 'delayed', 'running', 'failed', 'done'] as const;
+export type JobState = (typeof JOB_STATES)[number];
+
+export interface JobSearchStatus extends Pick<SearchStatus, 'path' | 'state' | 'visited' | 'total'> {
+  /** Undefined if it only groups the failed jobs. */
+  readonly text: string | undefined;
+  readonly startedAt: number;
+  /** Why it has stopped, unless the user did that. */
+  readonly problem: string | undefined;
+  readonly groups: readonly JobGroup[];
+}
+
+/** The matches of one state, or the failed ones with one kind of error. */
+export interface JobGroup {
+  readonly id: string;
+  readonly state: JobState;
+  readonly error: string | undefined;
+  readonly count: number;
+  /** When its jobs ended, or else were added. */
+  readonly firstAt: number;
+  readonly lastAt: number;
 }
 
 export interface Change {

@@ -20,6 +20,10 @@ export function duration(ms: number): string {
 export const span = (ms: number): string =>
   ms < 1000 || (ms < 10_000 && ms % 1000 !== 0) ? `${Math.round(ms)} ms` : duration(ms).replace(/ 0 \w+$/, '');
 
+/** It follows the text of a rate. */
+export const burstNote = ({ burst = 1 }: { readonly burst?: number | undefined }): string =>
+  burst > 1 ? ` (bursts of ${burst.toLocaleString('en')})` : '';
+
 /** The key or id that a znode's name stands for. */
 export const unescaped = (name: string): string =>
   name === '%'

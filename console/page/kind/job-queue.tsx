@@ -1,16 +1,17 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
-import type { Job, JobQueueContents, JobQueueDetails, JobState, StoredSchedule } from '../../src/kind/job-queue.ts';
-import { capitalized, counted, span } from '../../src/wording.ts';
+import { JOB_STATES, type JobState } from '../../src/api.ts';
+import type { Job, JobQueueContents, JobQueueDetails, StoredSchedule } from '../../src/kind/job-queue.ts';
+import { burstNote, capitalized, counted, span } from '../../src/wording.ts';
 import { date, duration, joined, number } from '../format.ts';
 import { type CardProps, hasTrouble, type Look } from '../look.ts';
-import { ActionDialog, type Offer } from '../part/action-dialog.tsx';
+import { ActionDialog, type Offer, type OnOffer } from '../part/action-dialog.tsx';
 import { Trend } from '../part/chart.tsx';
 import { Contents, Marks, Moment, PayloadText, Trace } from '../part/contents.tsx';
 import { Choices, Facts } from '../part/controls.tsx';
+import { JobSearch } from '../part/job-search.tsx';
 import { go, hrefTo } from '../route.ts';
 import type { ViewProps } from '../view/view.ts';
 
-const STATES: readonly JobState[] = ['waiting', 'delayed', 'running', 'failed', 'done'];
 /** The page opens with the first of these that has jobs. */
 const BY_INTEREST: readonly JobState[] = ['failed', 'running', 'waiting', 'delayed', 'done'];
 const TONES = { waiting: 'slate', delayed: 'violet', running: 'blue', failed: 'error', done: 'good' };
@@ -26,7 +27,7 @@ export const look: Look<JobQueueDetails> = {
     <>
       <Facts
         layout="figures"
-        facts={STATES.map((state) => [
+        facts={JOB_STATES.map((state) => [
           capitalized(state),
           <span key={state} class={state === 'failed' && hasTrouble(troubles, 'failed-jobs') ? 'alarming' : ''}>
             {number(details?.counts[state])}
@@ -50,11 +51,12 @@ export const look: Look<JobQueueDetails> = {
 
 type Limits = NonNullable<JobQueueDetails['limits']['perKey']>;
 
-const textOf = ({ concurrency, rate, fair }: Limits = {}): string | undefined =>
+const textOf = ({ concurrency, rate, fair, ordered }: Limits = {}): string | undefined =>
   joined(
     concurrency !== undefined && `${number(concurrency)} at once`,
-    rate && `${number(rate.max)} ${rate.max === 1 ? 'start' : 'starts'} in ${span(rate.perMs)}`,
+    rate && `${number(rate.max)} ${rate.max === 1 ? 'start' : 'starts'} in ${span(rate.perMs)}${burstNote(rate)}`,
     fair && 'keys take turns',
+    ordered === false && 'no order within a key',
   ) || undefined;
 
 const HOUR_MS = 3_600_000;
@@ -71,14 +73,14 @@ const LISTS = new Map([
   ['schedules', { noun: 'schedule', nothing: 'No stored schedules', columns: ['Schedule', 'Data', 'Time'] }],
 ]);
 
-type OnOffer = (name: string, words: Omit<Offer, 'action'>, target?: { id: string; state: string }) => void;
-
 function Jobs(props: ViewProps & CardProps<JobQueueDetails>) {
   const { hello, route, ensemble, recipe, now } = props;
   const { counts, isPaused, workerCount = 0 } = recipe.details ?? {};
   const [offer, setOffer] = useState<Offer>();
   const isAlone = route.id !== '';
-  const hasState = STATES.some((state) => state === route.state) || LISTS.has(route.state);
+  // Beside matches, “Retry all” and “Clean up” would seem to mean only those.
+  const isWholeList = !isAlone && route.group === '';
+  const hasState = JOB_STATES.some((state) => state === route.state) || LISTS.has(route.state);
   useLayoutEffect(() => {
     if (counts && !hasState)
       go({ state: BY_INTEREST.find((state) => counts[state] > 0) ?? 'waiting' }, { replaces: true });
@@ -99,21 +101,22 @@ function Jobs(props: ViewProps & CardProps<JobQueueDetails>) {
         {...props}
         noun="job"
         findBy="id"
-        nothing={`No ${route.state} jobs`}
+        nothing={isWholeList ? `No ${route.state} jobs` : 'No matches to show'}
+        above={!isAlone && <JobSearch {...props} hasFailedJobs={counts.failed > 0} onOffer={onOffer} />}
         columns={['Job', 'Data', 'Time', ...(onOffer ? ['Actions'] : [])]}
-        {...(isAlone ? undefined : LISTS.get(route.state))}
+        {...(isWholeList ? LISTS.get(route.state) : undefined)}
         findLabel="Find a job by id"
         rowsOf={({ jobs, workers, schedules }) =>
           workers?.map((worker) => <WorkerRow key={worker.id} {...{ worker, now }} />) ??
           schedules?.map((schedule) => <ScheduleRow key={schedule.jobId} {...{ schedule, now }} />) ??
-          jobs.map((job) => <Row key={job.id} {...{ job, now, isAlone, onOffer }} />)
+          jobs.map((job) => <Row key={job.id} {...{ job, now, isAlone, onOffer }} showsState={!isWholeList} />)
         }
       >
         <Choices
           parameter="state"
-          chosen={isAlone ? '' : route.state}
+          chosen={isWholeList ? route.state : ''}
           choices={[
-            ...STATES.map((state) => [state, capitalized(state), counts[state]] as const),
+            ...JOB_STATES.map((state) => [state, capitalized(state), counts[state]] as const),
             ['workers', 'Workers', workerCount],
             ['schedules', 'Schedules'],
           ]}
@@ -126,7 +129,7 @@ function Jobs(props: ViewProps & CardProps<JobQueueDetails>) {
             {toggle}
           </button>
         )}
-        {onOffer && route.state === 'failed' && !isAlone && counts.failed > 0 && (
+        {onOffer && route.state === 'failed' && isWholeList && counts.failed > 0 && (
           <button
             type="button"
             onClick={() => onOffer('retry-all', { title: 'Retry all failed jobs', verb: 'Retry all' })}
@@ -134,7 +137,7 @@ function Jobs(props: ViewProps & CardProps<JobQueueDetails>) {
             Retry all
           </button>
         )}
-        {onOffer && ended && !isAlone && counts[ended] > 0 && (
+        {onOffer && ended && isWholeList && counts[ended] > 0 && (
           <button
             type="button"
             onClick={() => {
@@ -196,11 +199,13 @@ function Row({
   job,
   now,
   isAlone,
+  showsState,
   onOffer,
 }: {
   job: Job;
   now: number;
   isAlone: boolean;
+  showsState: boolean;
   onOffer: OnOffer | undefined;
 }) {
   const {
@@ -237,7 +242,7 @@ function Row({
         <a class="path" href={href}>
           <bdi>{id}</bdi>
         </a>{' '}
-        {isAlone && <span class={`badge ${TONES[state]}`}>{state}</span>}
+        {showsState && <span class={`badge ${TONES[state]}`}>{state}</span>}
         <Marks
           marks={[
             state === 'running' ? ['Attempt', attempts + 1] : ['Attempts', attempts || undefined],

@@ -15,6 +15,8 @@ export interface Offer {
   readonly choice?: { readonly label: string; readonly ids: readonly (readonly [id: string, label: string])[] };
 }
 
+export type OnOffer = (name: string, words: Omit<Offer, 'action'>, target?: { id: string; state: string }) => void;
+
 /** Asks the back end what an action would do, and has the user confirm that. */
 export function ActionDialog({
   offer: { action, title, verb, isDangerous = false, back = 'Cancel', choice },

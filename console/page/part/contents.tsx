@@ -15,6 +15,7 @@ export const contentsQueryOf = (route: Route): ContentsQuery => ({
   state: route.state,
   id: route.id,
   from: pageOf(route) * CONTENTS_PAGE_SIZE,
+  ...(route.group !== '' && { group: route.group }),
 });
 
 interface Props<Value> extends ViewProps {
@@ -27,6 +28,8 @@ interface Props<Value> extends ViewProps {
   readonly columns: readonly string[];
   /** Tabs and buttons, before the search field. */
   readonly children?: ComponentChildren;
+  /** Between those and the list. */
+  readonly above?: ComponentChildren;
   rowsOf(value: Value): readonly ComponentChildren[];
 }
 
@@ -59,6 +62,7 @@ export function Contents<Value extends { total: number }>(props: Props<Value>) {
         )}
         <Find key={route.id} id={route.id} label={props.findLabel ?? `Find by ${findBy}`} />
       </div>
+      {props.above}
       {problem && <Notice level="warning">{problem}</Notice>}
       {contents && contents.pauseMs >= SLOW_MS && (
         <div class="bar">

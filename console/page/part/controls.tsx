@@ -61,7 +61,11 @@ export function Choices({
   return (
     <div class="choices">
       {choices.map(([value, label, count]) => (
-        <a key={value} href={hrefTo({ [parameter]: value, id: '', page: '' })} aria-current={value === chosen}>
+        <a
+          key={value}
+          href={hrefTo({ [parameter]: value, group: '', id: '', page: '' })}
+          aria-current={value === chosen}
+        >
           {label} {count !== undefined && <span class="muted">{number(count)}</span>}
         </a>
       ))}

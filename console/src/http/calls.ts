@@ -28,6 +28,9 @@ export const READS: Calls = new Map<string, (call: Call) => unknown>([
   ['leave', ({ login, body }) => login.closePage(body.text('page'))],
   ['search', startSearch],
   ['stop-search', (call) => viewOf(call).stopSearch()],
+  ['search-jobs', (call) => startJobSearch(call, call.body.text('text'))],
+  ['group-jobs', (call) => startJobSearch(call, undefined)],
+  ['stop-job-search', (call) => viewOf(call).jobSearchIn(call.body.path('path'))?.stop()],
   ['export', (call) => exportSubtree(viewOf(call).link.session, call.body.path('path'), call.signal)],
 ]);
 
@@ -55,9 +58,16 @@ function startSearch(call: Call): void {
   });
 }
 
+function startJobSearch(call: Call, text: string | undefined): void {
+  viewOf(call).startJobSearch({ path: call.body.path('path'), text, first: call.body.text('first', '') });
+}
+
 function planOf(call: Call, edit: Edit | Action): Promise<Plan> {
-  const { link } = viewOf(call);
-  return edit.kind === 'action' ? planAction(link, edit, call.signal) : planEdit(link.session, edit, call.signal);
+  const view = viewOf(call);
+  const { signal } = call;
+  return edit.kind === 'action'
+    ? planAction(view.link, edit, { signal, jobSearch: view.jobSearchIn(edit.path) })
+    : planEdit(view.link.session, edit, signal);
 }
 
 async function write(call: Call): Promise<void> {
@@ -69,7 +79,7 @@ async function write(call: Call): Promise<void> {
   const change = {
     topic: edit.kind === 'action' ? 'recipe' : 'znode',
     path: edit.path,
-    text: `${plan.outcome} in the console`,
+    text: `${typeof plan.outcome === 'string' ? plan.outcome : plan.outcome()} in the console`,
     by: login.user ?? 'a local user',
   } as const;
   const keepsZnode = edit.kind === 'set' || edit.kind === 'action';
@@ -100,7 +110,12 @@ function toQuery(query: Fields): Query {
     contentsTag: query.text('contentsTag', ''),
     ...(query.has('refreshes') && { refreshes: query.count('refreshes') }),
     ...(contents && {
-      contents: { state: contents.text('state'), id: contents.text('id'), from: contents.count('from') },
+      contents: {
+        state: contents.text('state'),
+        id: contents.text('id'),
+        from: contents.count('from'),
+        ...(contents.has('group') && { group: contents.text('group') }),
+      },
     }),
     ...(query.has('cursor') && { cursor: query.text('cursor') }),
     ...(query.has('selected') && { selected: query.text('selected') }),

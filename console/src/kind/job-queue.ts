@@ -1,18 +1,25 @@
 /** Only `marksJobQueue` knows a znode of a `JobQueue`. All else goes through the queue's public methods. */
-import type { CuratorFramework } from 'zookeeper-client-ts';
 import { describeFailure, readFailure } from 'zookeeper-client-ts/internal';
-import { bytes, type JobInfo, type JobLimits, JobQueue, type ScheduleInfo } from 'zookeeper-recipes-ts';
-import { type Action, CONTENTS_PAGE_SIZE, type ContentsQuery, type Payload } from '../api.ts';
+import type { JobInfo, JobLimits, ScheduleInfo } from 'zookeeper-recipes-ts';
+import {
+  type Action,
+  CONTENTS_PAGE_SIZE,
+  type ContentsQuery,
+  JOB_STATES,
+  type JobState,
+  type Payload,
+} from '../api.ts';
+import { isCancelled } from '../job/error-pattern.ts';
 import { Refusal } from '../refusal.ts';
+import { planForGroup, readGroup } from '../site/job-group.ts';
 import { type Kind, type Plan, type Source, WRITE_LIMIT } from '../site/kind.ts';
-import { unwrapTrace } from '../site/queue-item.ts';
+import { BULK_LIMIT, editAll, type Queue, withQueue } from '../site/queue-calls.ts';
 import { NOBODY, toLabel } from '../site/site.ts';
-import { factsOf, isCancelled, type QueueFacts, troublesOfQueue } from '../trouble/queue.ts';
-import { counted, messageOf, span } from '../wording.ts';
+import { factsOf, type QueueFacts, troublesOfQueue } from '../trouble/queue.ts';
+import { counted, span } from '../wording.ts';
 import type { Display } from '../znode/display.ts';
 import type { Reading } from '../znode/readings.ts';
-
-export type JobState = 'waiting' | 'delayed' | 'running' | 'failed' | 'done';
+import { unwrapTrace } from '../znode/trace.ts';
 
 export interface JobQueueDetails {
   readonly counts: Readonly<Record<JobState, number>>;
@@ -63,8 +70,6 @@ export interface Job {
   readonly result: Payload | undefined;
 }
 
-type Queue = JobQueue<Uint8Array>;
-
 export const marksJobQueue = (data: Buffer | undefined): boolean => data?.toString('latin1', 0, 12) === '{"jobQueue":';
 
 export const jobQueue: Kind<JobQueueDetails, JobQueueContents> = {
@@ -96,16 +101,6 @@ export const jobQueue: Kind<JobQueueDetails, JobQueueContents> = {
 /** What the page does not get with each card. */
 const allFacts = new WeakMap<JobQueueDetails, QueueFacts>();
 
-async function withQueue<T>(client: CuratorFramework, path: string, use: (queue: Queue) => Promise<T>): Promise<T> {
-  const queue: Queue = new JobQueue(client, path, { serializer: bytes });
-  try {
-    return await use(queue);
-  } finally {
-    await queue.close(WRITE_LIMIT);
-  }
-}
-
-const STATES: readonly JobState[] = ['waiting', 'delayed', 'running', 'failed', 'done'];
 /** With one partition, a page of jobs costs all names in that state. A million of them are listed every 50 seconds. */
 const PER_MS = { names: 20, bytes: 1000 };
 
@@ -118,6 +113,10 @@ async function readContents(
   query: ContentsQuery,
   display: Display,
 ): Promise<Reading<JobQueueContents>> {
+  if (query.id === '' && query.group !== undefined) {
+    const { total, jobs } = await readGroup(source, query.group, query.from);
+    return { value: { total, jobs: jobs.map((job) => toJob(job, display)) }, pauseMs: sizeOf(jobs) / PER_MS.bytes };
+  }
   if (query.id === '' && query.state === 'workers') return { value: workersOf(source, query) };
   return await (query.id === '' && query.state === 'schedules' ? readSchedules : readJobs)(source, query, display);
 }
@@ -151,19 +150,21 @@ function readJobs(
   query: ContentsQuery,
   display: Display,
 ): Promise<Reading<JobQueueContents>> {
-  const state = query.from > OFFSET_MAX ? undefined : STATES.find((each) => each === query.state);
+  const state = query.from > OFFSET_MAX ? undefined : JOB_STATES.find((each) => each === query.state);
   const listed = query.id === '' && state !== undefined ? (recipe.details?.counts[state] ?? 0) : 0;
   return withQueue(client, recipe.path, async (queue) => {
     const found = query.id === '' ? undefined : await queue.getJob(query.id, { signal });
     const page = { offset: query.from, limit: CONTENTS_PAGE_SIZE, signal };
     const jobs = found ? [found] : query.id === '' && state !== undefined ? await queue.getJobs(state, page) : [];
-    const size = jobs.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
     return {
       value: { total: Math.min(listed, OFFSET_MAX + CONTENTS_PAGE_SIZE), jobs: jobs.map((job) => toJob(job, display)) },
-      pauseMs: listed / PER_MS.names + size / PER_MS.bytes,
+      pauseMs: listed / PER_MS.names + sizeOf(jobs) / PER_MS.bytes,
     };
   });
 }
+
+const sizeOf = (jobs: readonly JobInfo<Uint8Array>[]): number =>
+  jobs.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
 
 function toJob(job: JobInfo<Uint8Array>, display: Display): Job {
   const { id, state, priority, key, attempts, crashes, worker, error, result, progress, durationMs } = job;
@@ -241,7 +242,9 @@ const JOB_ACTIONS = new Map<string, JobAction>([
   ],
 ]);
 
-async function plan({ client, recipe: { path }, signal }: Source, { name, id, state }: Action): Promise<Plan> {
+async function plan(source: Source, { name, id, state }: Action): Promise<Plan> {
+  const { client, signal } = source;
+  const { path } = source.recipe;
   const use = <T>(call: (queue: Queue) => Promise<T>): Promise<T> => withQueue(client, path, call);
   const pausedNote = async () =>
     (await use((queue) => queue.isPaused({ signal })))
@@ -292,6 +295,12 @@ async function plan({ client, recipe: { path }, signal }: Source, { name, id, st
         carryOut: () => use((queue) => editAll(queue, () => queue.retryAll('failed', BULK_LIMIT))),
       };
     }
+    case 'retry-group': {
+      const retry = planForGroup(source, 'retry', id);
+      return { ...retry, effects: [...retry.effects, ...(await pausedNote())] };
+    }
+    case 'remove-group':
+      return planForGroup(source, 'remove', id);
     case 'clean-up': {
       if (state !== 'done' && state !== 'failed')
         throw new Refusal(400, 'Only done and failed jobs can be cleaned up.');
@@ -310,22 +319,9 @@ async function plan({ client, recipe: { path }, signal }: Source, { name, id, st
     default:
       throw new Refusal(
         400,
-        'The actions of a job queue are retry, retry-all, promote, cancel, remove, clean-up, pause and resume.',
+        'The actions of a job queue are retry, retry-all, retry-group, promote, cancel, remove, remove-group, clean-up, pause and resume.',
       );
   }
-}
-
-const BULK_LIMIT = { timeoutMs: 600_000 };
-
-/** A bulk call goes past the jobs that it may not change, and reports them as events. The user must hear of those. */
-async function editAll(queue: Queue, call: () => Promise<number>): Promise<void> {
-  let refused: unknown;
-  queue.on('error', (error) => (refused ??= error));
-  const count = await call().catch((error: unknown) => {
-    throw new Refusal(409, `Stopped, perhaps after some of the jobs: ${messageOf(error)}`);
-  });
-  if (refused !== undefined)
-    throw new Refusal(409, `Changed ${counted(count, 'job')}, but not all: ${messageOf(refused)}`);
 }
 
 const changedMeanwhile = (id: string, state: string): Refusal =>

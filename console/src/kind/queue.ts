@@ -2,13 +2,14 @@ import { hasCode, isRetryable, joinPath, nameOf, parentOf, type ZooKeeper } from
 import { CONTENTS_PAGE_SIZE, type ContentsQuery, type Payload } from '../api.ts';
 import { groupNames } from '../site/child-names.ts';
 import type { Found, Kind, Source } from '../site/kind.ts';
-import { areDueTimes, decodeItem, type Label, labelOf, unwrapTrace } from '../site/queue-item.ts';
+import { areDueTimes, decodeItem, type Label, labelOf } from '../site/queue-item.ts';
 import { hasChild, hasSibling, isBeside, type Site, siblingWithout, totalsOf } from '../site/site.ts';
 import { byCzxid, hasStopped, isLate } from '../site/stopped-counter.ts';
 import { counted } from '../wording.ts';
 import type { Display } from '../znode/display.ts';
 import type { Reading } from '../znode/readings.ts';
 import { indexOfChild, MISSING, ownerOf, readProblemOf } from '../znode/summary.ts';
+import { unwrapTrace } from '../znode/trace.ts';
 
 export interface QueueDetails {
   readonly itemsPath: string;

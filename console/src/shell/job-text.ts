@@ -3,9 +3,9 @@ import { isUtf8 } from 'node:buffer';
 import { describeFailure, readFailure } from 'zookeeper-client-ts/internal';
 import type { Answer } from 'zookeeper-client-ts/zkcli/internal';
 import type { JobInfo, JobLimits, ScheduleInfo } from 'zookeeper-recipes-ts';
-import { unwrapTrace } from '../site/queue-item.ts';
 import { type QueueFacts, troublesOfQueue } from '../trouble/queue.ts';
-import { span } from '../wording.ts';
+import { burstNote, counted, span } from '../wording.ts';
+import { unwrapTrace } from '../znode/trace.ts';
 import { fields, paragraphs, spanText, table, timeText, timingText, troubleLines } from './text.ts';
 
 export function statusAnswer(path: string, facts: QueueFacts, limits: JobLimits): Answer {
@@ -28,10 +28,11 @@ export function statusAnswer(path: string, facts: QueueFacts, limits: JobLimits)
 function limitsText({ concurrency, rate, perKey }: JobLimits): string {
   const parts = [
     concurrency && `${concurrency} at once`,
-    rate && `${rate.max} in ${span(rate.perMs)}`,
+    rate && `${rate.max} in ${span(rate.perMs)}${burstNote(rate)}`,
     perKey?.concurrency && `${perKey.concurrency} at once for each key`,
-    perKey?.rate && `${perKey.rate.max} in ${span(perKey.rate.perMs)} for each key`,
+    perKey?.rate && `${perKey.rate.max} in ${span(perKey.rate.perMs)} for each key${burstNote(perKey.rate)}`,
     perKey?.fair && 'keys take turns',
+    perKey?.ordered === false && 'no order within a key',
   ];
   return parts.filter(Boolean).join(', ') || 'none';
 }
@@ -51,6 +52,24 @@ export function listAnswer(path: string, found: readonly JobInfo<Uint8Array>[]):
   ]);
   const head = ['ID', 'ADDED', 'DUE', 'STARTED', 'DURATION', 'ATTEMPTS', 'WORKER', 'PROGRESS', 'ERROR'];
   return { out: table(head, rows), json: { path, jobs } };
+}
+
+const DATA_SHOWN_MAX = 80;
+
+/** Jobs of any state, with the fields that a search looks at. */
+export function foundAnswer(path: string, found: readonly JobInfo<Uint8Array>[], limit: number): Answer {
+  const jobs = found.map(toJson);
+  const rows = jobs.map(({ id, state, key, addedAt, data, error }) => [
+    ...[id, state, key, timeText(addedAt)],
+    data !== undefined && data.length > DATA_SHOWN_MAX ? `${data.slice(0, DATA_SHOWN_MAX)}…` : data,
+    error && describeFailure(error),
+  ]);
+  const matches = counted(jobs.length, 'match', 'matches');
+  const summary = jobs.length < limit ? `Found ${matches}` : `Stopped after ${matches}. For more, raise -limit`;
+  return {
+    out: paragraphs(table(['ID', 'STATE', 'KEY', 'ADDED', 'DATA', 'ERROR'], rows), [summary]),
+    json: { path, jobs },
+  };
 }
 
 export function jobAnswer(path: string, found: JobInfo<Uint8Array>): Answer {

@@ -1,5 +1,6 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import type { Action, ContentsQuery, Member, Recipe, Trouble } from '../api.ts';
+import type { JobSearch } from '../job/job-search.ts';
 import type { Display } from '../znode/display.ts';
 import type { Reading } from '../znode/readings.ts';
 import type { LookUp } from '../znode/summary.ts';
@@ -63,14 +64,16 @@ export interface Source<Details = unknown> {
   readonly recipe: Recipe<Details>;
   /** Has the znodes that `recognize` looked up. */
   readonly lookUp: LookUp;
+  /** The page's last search for jobs, if that was in this recipe. */
+  readonly jobSearch?: JobSearch | undefined;
   readonly signal: AbortSignal;
 }
 
 export interface Plan {
   /** The user confirms these. */
   readonly effects: readonly string[];
-  /** For the history. */
-  readonly outcome: string;
+  /** For the history. A function is called after `carryOut`. */
+  readonly outcome: string | (() => string);
   /** The znode whose ACL new znodes get, if it is not the recipe's own. */
   readonly aclPath?: string;
   carryOut(): Promise<unknown>;

@@ -3,7 +3,8 @@ import { expect, it } from 'vitest';
 import { string, withTrace } from 'zookeeper-recipes-ts';
 import { encodeItems } from '../../../recipes/src/queue/item/item-format.ts';
 import { delayLabel, idLabel, priorityLabel } from '../../../recipes/src/queue/item/item-names.ts';
-import { areDueTimes, decodeItem, labelOf, unwrapTrace } from './queue-item.ts';
+import { unwrapTrace } from '../znode/trace.ts';
+import { areDueTimes, decodeItem, labelOf } from './queue-item.ts';
 
 const values = ['one', '', 'three'].map((text) => Buffer.from(text));
 const attempts = { failed: 2, retryAt: 1_800_000_000_000 };

@@ -7,7 +7,6 @@
  *
  * Other clients write these znodes too, so nothing here throws for wrong data.
  */
-import { bytes, type TraceHeaders, withTrace } from 'zookeeper-recipes-ts';
 import { UNZIPPED_BYTES_MAX, unzip } from '../znode/content.ts';
 
 export interface Label {
@@ -75,14 +74,4 @@ function notesIn(notes: Buffer): Omit<ItemData, 'values'> {
     rest = rest.subarray(5 + length);
   }
   return rest[0] === OPCODE.crashes && rest.length >= 6 ? { ...found, crashes: rest.readInt32BE(1) } : found;
-}
-
-/** Takes off the envelope of `withTrace`. A damaged one stays on. */
-export function unwrapTrace(value: Uint8Array): { payload: Uint8Array; trace?: TraceHeaders | undefined } {
-  const traced = withTrace(bytes, () => ({}));
-  try {
-    return { payload: traced.deserialize(value), trace: traced.traceOf(value) };
-  } catch {
-    return { payload: value };
-  }
 }

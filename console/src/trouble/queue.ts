@@ -1,6 +1,7 @@
 /** What needs attention in a job queue. The console and `zkcli jobs` both say it in these words. */
-import type { JobCounts, JobInfo, JobQueue, JobState } from 'zookeeper-recipes-ts';
+import type { JobCounts, JobInfo, JobLimits, JobQueue, JobState } from 'zookeeper-recipes-ts';
 import type { Trouble } from '../api.ts';
+import { isCancelled } from '../job/error-pattern.ts';
 import { capitalized, counted, duration, span } from '../wording.ts';
 import { GRACE_MS, LONG_MS_MIN, largest, showsWhatIsUsual, usualMsMax } from './trouble.ts';
 
@@ -27,8 +28,10 @@ export interface JobSample {
   /** Of the latest failed jobs, those that somebody has cancelled. */
   readonly cancelled: number;
   readonly lastFailedAt: number | undefined;
-  /** Without workers: since when jobs have waited and none has ended. */
+  /** Without workers: since when jobs could have started, and none has ended. */
   readonly stalledSince: number | undefined;
+  /** Without workers: the jobs that are counted as waiting are all delayed, by the lists. */
+  readonly hasNoDueJob?: boolean;
   /** It serves a later read with the same key, up to this time of the reader's own clock. */
   readonly validity: { readonly key: string; readonly until: number };
 }
@@ -36,7 +39,7 @@ export interface JobSample {
 export function troublesOfQueue(facts: QueueFacts, now: number): Trouble[] {
   const { counts, sample } = facts;
   const troubles: Trouble[] = [];
-  if (isUnattended(facts)) {
+  if (isUnattended(facts) && !sample.hasNoDueJob) {
     // Without workers, a running job is that of a dead one.
     const jobs = capitalized(counted(counts.waiting + counts.running, 'job waits', 'jobs wait'));
     troubles.push({
@@ -68,12 +71,10 @@ export function troublesOfQueue(facts: QueueFacts, now: number): Trouble[] {
 }
 
 type Figures = Omit<QueueFacts, 'sample'>;
-type Queue = Pick<JobQueue<unknown>, 'counts' | 'isPaused' | 'getWorkers' | 'getJobs'>;
+type Queue = Pick<JobQueue<unknown>, 'counts' | 'isPaused' | 'getWorkers' | 'getJobs' | 'getLimits'>;
 
 const isUnattended = ({ counts, isPaused, workers }: Figures): boolean =>
   workers.length === 0 && !isPaused && counts.waiting + counts.running > 0;
-
-export const isCancelled = ({ error }: JobInfo<unknown>): boolean => error?.name === 'JobCancelledError';
 
 /** @param earlier lets a reader that repeats the call leave out the lists for a while */
 export async function factsOf(queue: Queue, signal: AbortSignal, earlier?: JobSample): Promise<QueueFacts> {
@@ -98,6 +99,10 @@ const VALID_MS = { min: 5000, perName: 0.5, perByte: 0.001 };
 const keyOf = (figures: Figures): string =>
   [isUnattended(figures), figures.counts.running > 0, Math.min(figures.counts.failed, SAMPLED.failed + 1)].join();
 
+/** A rate can hold due jobs back for so long, also after a burst. Such a quiet time does not show that workers were absent. */
+const intervalMsOf = ({ rate, perKey }: JobLimits): number =>
+  largest([rate, perKey?.rate].map((each) => (each ? each.perMs / each.max : 0)));
+
 async function readSample(queue: Queue, figures: Figures, signal: AbortSignal): Promise<JobSample> {
   const { counts } = figures;
   let costMs = 0;
@@ -109,10 +114,11 @@ async function readSample(queue: Queue, figures: Figures, signal: AbortSignal): 
     return jobs;
   };
   const isStalled = isUnattended(figures);
+  const listsWaiting = isStalled && counts.waiting <= WAITING_LISTED_MAX;
   const [started, failed, waiting] = await Promise.all([
     list('running', SAMPLED.running),
     list('failed', SAMPLED.failed),
-    list('waiting', isStalled && counts.waiting <= WAITING_LISTED_MAX ? SAMPLED.waiting : 0),
+    list('waiting', listsWaiting ? SAMPLED.waiting : 0),
   ]);
   const running = started
     .flatMap(({ id, startedAt }) => (startedAt === undefined ? [] : [{ id, startedAt: startedAt.getTime() }]))
@@ -135,7 +141,8 @@ async function readSample(queue: Queue, figures: Figures, signal: AbortSignal): 
     durationsMs: mayBeSlow ? done.flatMap(({ durationMs }) => durationMs ?? []) : [],
     cancelled: failed.length - faults.length,
     lastFailedAt: faults[0]?.finishedAt?.getTime(),
-    stalledSince: isStalled ? largest(signsOfLife) : undefined,
+    stalledSince: isStalled ? largest(signsOfLife) + intervalMsOf(await queue.getLimits({ signal })) : undefined,
+    hasNoDueJob: listsWaiting && waiting.length === 0 && counts.running === 0,
     validity: { key: keyOf(figures), until: performance.now() + Math.max(VALID_MS.min, costMs) },
   };
 }

@@ -2,10 +2,13 @@ import { toHex } from 'zookeeper-client-ts';
 import type { Attention, Query, Recipe, RecipeList, Report, Selected, Trouble } from '../api.ts';
 import type { Link } from '../ensemble/link.ts';
 import { problemOfPath } from '../fields.ts';
+import { JobSearch, type JobSearchRequest } from '../job/job-search.ts';
 import { KINDS, kindOf } from '../kind/table.ts';
 import { recognize } from '../recipe/recognize.ts';
 import { type Survey, survey, ZNODES_MAX } from '../recipe/survey.ts';
-import { shownPath } from '../wording.ts';
+import { Refusal } from '../refusal.ts';
+import { withQueue } from '../site/queue-calls.ts';
+import { messageOf, shownPath } from '../wording.ts';
 import { Mirror } from '../znode/mirror.ts';
 import { ownerOf } from '../znode/summary.ts';
 import { FollowedValue } from './followed-value.ts';
@@ -42,6 +45,7 @@ export class EnsembleView {
   #recipes: ReadonlyMap<string, Recipe> = new Map();
   #value: FollowedValue | undefined;
   #search: Search | undefined;
+  #jobSearch: JobSearch | undefined;
   #changes = { at: performance.now(), total: 0, perSecond: 0 };
 
   constructor(link: Link, roots: readonly string[], onChange: () => void) {
@@ -135,9 +139,28 @@ export class EnsembleView {
     this.#search?.stop();
   }
 
+  /** It replaces the page's last one. @throws Refusal */
+  startJobSearch(request: JobSearchRequest): void {
+    const { path } = request;
+    if (this.#recipes.get(path)?.kind !== 'job-queue')
+      throw new Refusal(409, `The page shows no job queue at ${path}.`);
+    const search = new JobSearch(request);
+    this.#jobSearch?.stop();
+    this.#jobSearch = search;
+    void withQueue(this.link.client, path, (queue) => search.run(queue))
+      .catch((error: unknown) => search.stop(messageOf(error)))
+      .then(this.#onChange);
+    this.#onChange();
+  }
+
+  jobSearchIn(path: string): JobSearch | undefined {
+    return this.#jobSearch?.path === path ? this.#jobSearch : undefined;
+  }
+
   close(): void {
     this.link.listeners.delete(this.#onLinkChange);
     this.stopSearch();
+    this.#jobSearch?.stop();
     this.#value?.close();
     this.#reader.close();
     this.#scout.close();
@@ -219,7 +242,8 @@ export class EnsembleView {
       path,
       problem: invalid ?? znode?.problem ?? absence ?? this.#value?.problem,
       recipe,
-      contents: recipe && this.#reader.contentsOf(recipe, query),
+      contents: recipe && this.#reader.contentsOf(recipe, query, this.jobSearchIn(path)),
+      jobSearch: this.jobSearchIn(path)?.status,
       stat: stat && {
         czxid: toHex(stat.czxid),
         mzxid: toHex(stat.mzxid),

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import type { Content, ContentsReport, Query, Recipe } from '../api.ts';
+import type { JobSearch } from '../job/job-search.ts';
 import { kindOf } from '../kind/table.ts';
 import type { Found } from '../site/kind.ts';
 import { Display } from '../znode/display.ts';
@@ -62,7 +63,7 @@ export class RecipeReader {
   }
 
   /** @param recipe from {@link complete} */
-  contentsOf(recipe: Recipe, query: Query): ContentsReport | undefined {
+  contentsOf(recipe: Recipe, query: Query, jobSearch: JobSearch | undefined): ContentsReport | undefined {
     const { contents, revealsSecrets = false, refreshes = 0 } = query;
     const { readCard, readContents } = kindOf(recipe);
     if (contents === undefined || readContents === undefined) return undefined;
@@ -72,7 +73,7 @@ export class RecipeReader {
     this.#refreshes = refreshes;
     const outcome = this.#contents.lookUp(JSON.stringify([keyOf(recipe), contents, revealsSecrets]), async (signal) => {
       const display = new Display(recipe.path, { revealsSecrets, of: contents.id === '' ? 'list' : 'entry' });
-      const reading = await readContents({ ...this.#from, recipe, signal }, contents, display);
+      const reading = await readContents({ ...this.#from, recipe, jobSearch, signal }, contents, display);
       const tag = createHash('sha256').update(JSON.stringify(reading.value)).digest('base64');
       return { ...reading, value: { value: reading.value, tag, secrets: display.secrets } };
     });

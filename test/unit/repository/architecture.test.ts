@@ -168,6 +168,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'api refusal wording',
     'fields',
     'ensemble znode',
+    'job',
     'site',
     'trouble',
     'kind',
