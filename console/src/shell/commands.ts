@@ -27,9 +27,11 @@ export const recipeCommands: Commands = {
   jobs: {
     kind: 'client',
     ...withSubcommands(JOBS_SYNTAX),
+    words: { min: 0, max: Number.POSITIVE_INFINITY },
     notes: [
       ...linesOf(JOBS_SYNTAX),
       'state: waiting, delayed, running, failed or done; time: 500ms, 90s, 10m, 12h or 7d',
+      'text: a part of the id, key, data or error. Without a path, jobs lists all queues',
     ],
     run: async (typed, access) => (await import('./jobs.ts')).runJobs(typed, access),
   },

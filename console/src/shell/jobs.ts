@@ -9,23 +9,32 @@ import {
   printable,
   readData,
 } from 'zookeeper-client-ts/zkcli/internal';
-import { bytes, JobQueue, type JobState } from 'zookeeper-recipes-ts';
+import { bytes, type JobInfo, JobQueue, type JobState } from 'zookeeper-recipes-ts';
+import { JOB_STATES } from '../api.ts';
 import { marksJobQueue } from '../kind/job-queue.ts';
+import type { Queue } from '../site/queue-calls.ts';
 import { factsOf } from '../trouble/queue.ts';
 import { counted, messageOf } from '../wording.ts';
-import { jobAnswer, listAnswer, schedulesAnswer, statusAnswer } from './job-text.ts';
+import { matcherOf, withFilter } from './job-filter.ts';
+import { foundAnswer, jobAnswer, listAnswer, schedulesAnswer, statusAnswer } from './job-text.ts';
+import { listQueues } from './queues.ts';
 import { answerWith, type Call, notThere, type Scope, toCall } from './subcommand.ts';
 import { JOBS_SYNTAX } from './usage.ts';
 
 type Name = keyof typeof JOBS_SYNTAX;
-type Queue = JobQueue<Uint8Array>;
 type Action = (queue: Queue, signal: AbortSignal) => Promise<Answer>;
 
-const READING: readonly Name[] = ['status', 'list', 'get', 'schedules'];
+const READING: readonly Name[] = ['status', 'list', 'find', 'get', 'schedules'];
+/** As for `list`. */
+const FOUND_BY_DEFAULT = 100;
 
 export async function runJobs(typed: Arguments, access: ClientAccess): Promise<Answer> {
-  const call = toCall('jobs', JOBS_SYNTAX, typed);
-  const action = await toAction(call, access);
+  const call = toCall('jobs', JOBS_SYNTAX, typed.words.length > 0 ? typed : { ...typed, words: ['/', 'queues'] });
+  if (call.name === 'queues') {
+    const limit = limitFlag(call);
+    return await answerWith(access, (scope) => listQueues(scope, call.path, limit));
+  }
+  const action = await toAction({ ...call, name: call.name }, access);
   return await answerWith(access, async (scope) => {
     const { client, signal } = scope;
     const queue = new JobQueue(client, call.path, { serializer: bytes });
@@ -50,7 +59,7 @@ async function isQueue({ client, signal }: Scope, path: string): Promise<boolean
 }
 
 /** Reads the arguments, before any server is asked. @throws CommandError */
-async function toAction(call: Call<Name>, access: ClientAccess): Promise<Action> {
+async function toAction(call: Call<Exclude<Name, 'queues'>>, access: ClientAccess): Promise<Action> {
   const {
     path,
     name,
@@ -58,13 +67,28 @@ async function toAction(call: Call<Name>, access: ClientAccess): Promise<Action>
     flags,
   } = call;
   const page = { offset: wholeFlag(call, 'offset'), limit: wholeFlag(call, 'limit') };
+  const matches = matcherOf(name === 'find' ? word : flags.get('match'));
   switch (name) {
     case 'status':
       return async (queue, signal) =>
         statusAnswer(path, await factsOf(queue, signal), await queue.getLimits({ signal }));
     case 'list': {
-      const state = toState(word, ['waiting', 'delayed', 'running', 'failed', 'done']);
-      return async (queue, signal) => listAnswer(path, await queue.getJobs(state, { ...page, signal }));
+      const state = toState(word, JOB_STATES);
+      return (queue, signal) =>
+        withFilter(queue, { matches, states: [state], signal }, async (options) =>
+          listAnswer(path, await queue.getJobs(state, { ...page, ...options })),
+        );
+    }
+    case 'find': {
+      const limit = limitFlag(call) ?? FOUND_BY_DEFAULT;
+      return (queue, signal) =>
+        withFilter(queue, { matches, states: JOB_STATES, signal }, async (options) => {
+          let jobs: JobInfo<Uint8Array>[] = [];
+          for (const state of JOB_STATES)
+            if (jobs.length < limit)
+              jobs = jobs.concat(await queue.getJobs(state, { ...options, limit: limit - jobs.length }));
+          return foundAnswer(path, jobs, limit);
+        });
     }
     case 'get':
       return async (queue, signal) => {
@@ -102,12 +126,17 @@ async function toAction(call: Call<Name>, access: ClientAccess): Promise<Action>
         throw new CommandError(message, { code: 'RECIPE_STATE', path });
       };
     case 'retry-all':
-      return async (queue, signal) => countAnswer(path, 'Retried', await queue.retryAll('failed', { signal }));
+      return (queue, signal) =>
+        withFilter(queue, { matches, states: ['failed'], signal }, async (options) =>
+          countAnswer(path, 'Retried', await queue.retryAll('failed', options)),
+        );
     case 'clean': {
       const state = toState(word, ['waiting', 'delayed', 'failed', 'done']);
       const olderThanMs = timeFlag(call, 'older');
-      return async (queue, signal) =>
-        countAnswer(path, 'Removed', await queue.removeAll(state, { olderThanMs, signal }));
+      return (queue, signal) =>
+        withFilter(queue, { matches, states: [state], signal }, async (options) =>
+          countAnswer(path, 'Removed', await queue.removeAll(state, { olderThanMs, ...options })),
+        );
     }
     case 'pause':
     case 'resume':
@@ -167,6 +196,12 @@ function wholeFlag({ flags }: Arguments, name: string): number | undefined {
   if (text === undefined) return undefined;
   if (!/^-?\d+$/.test(text)) throw new CommandError(`-${name} takes a whole number, not ${text}`);
   return Number(text);
+}
+
+function limitFlag(call: Arguments): number | undefined {
+  const limit = wholeFlag(call, 'limit');
+  if (limit !== undefined && limit < 1) throw new CommandError(`-limit must be at least 1, not ${limit}`);
+  return limit;
 }
 
 const UNITS_MS = new Map(Object.entries({ ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }));

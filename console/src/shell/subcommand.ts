@@ -39,6 +39,8 @@ export interface Scope {
   readonly signal: AbortSignal;
   /** Call it before a write. New znodes then get the ACL of this one, so that a protected recipe stays protected. */
   copyAclOf(path: string): Promise<void>;
+  /** Adds a line to the answer's warnings. */
+  warn(line: string): void;
 }
 
 /** Others have written the ids, errors and names. So each line of the answer is escaped, also for a pipe. */
@@ -60,7 +62,7 @@ export async function answerWith(
     }
   };
   try {
-    const answer = await use({ client, signal, copyAclOf });
+    const answer = await use({ client, signal, copyAclOf, warn: (line) => void warnings.push(line) });
     const escaped = (lines: readonly string[] = []) => lines.map((line) => printable(line));
     const json = warnings.length === 0 ? answer.json : { ...answer.json, warnings };
     return { ...answer, out: escaped(answer.out), err: escaped(warnings), json };

@@ -5,18 +5,20 @@ export const LOCK_USAGE = 'path [-n] [-w seconds] [-s] [-p] [-E code] [-- comman
 /** What follows the name of a subcommand. A word in brackets may be left out, and `[-name value]` is a flag. */
 export const JOBS_SYNTAX = {
   status: '',
-  list: 'state [-offset n] [-limit n]',
+  list: 'state [-match text] [-offset n] [-limit n]',
+  find: 'text [-limit n]',
   get: 'id',
   add: '[json] [-file file] [-bytes] [-id id] [-key key] [-priority n] [-attempts n] [-delay time]',
   retry: 'id',
-  'retry-all': '',
+  'retry-all': '[-match text]',
   promote: 'id',
   cancel: 'id',
   remove: 'id',
-  clean: 'state [-older time]',
+  clean: 'state [-older time] [-match text]',
   pause: '',
   resume: '',
   schedules: '[-offset n] [-limit n]',
+  queues: '[-limit n]',
 } as const;
 
 export const SCHEDULE_SYNTAX = { status: '', run: '', pause: '', resume: '' } as const;

@@ -145,6 +145,43 @@ describe('zkcli jobs', () => {
     ]);
   });
 
+  it('finds jobs in all states, and retries and removes only the matches', async () => {
+    await using queue = new JobQueue<string>(client, '/find');
+    for (const [id, data] of Object.entries({ a: 'Acme', b: 'Bolt', c: 'Core' })) await queue.add(data, { id });
+    const stop = queue.work(({ id }) => Promise.reject(new Error(id === 'b' ? 'timeout' : 'no')), { attempts: 1 });
+    await expect.poll(() => queue.counts()).toMatchObject({ failed: 3 });
+    await stop();
+    await queue.add('', { id: 'd', key: 'acme' });
+    const lines = [
+      'find acme',
+      'find --limit 1 acme',
+      'list failed --match=bolt',
+      'retry-all -match timeout',
+      'clean failed -match acme',
+      'list failed',
+    ];
+    expect(await asJson(...lines.map((line) => `jobs /find ${line}`))).toMatchObject([
+      { jobs: [{ id: 'd' }, { id: 'a' }] },
+      ...[{ jobs: [{ id: 'd' }] }, { jobs: [{ id: 'b' }] }, { count: 1 }, { count: 1 }, { jobs: [{ id: 'c' }] }],
+    ]);
+  });
+
+  it('lists the queues, and takes --limit and --json anywhere', async () => {
+    await using first = new JobQueue(client, '/app/a');
+    await using second = new JobQueue(client, '/app/deep/b');
+    await first.add(1);
+    await second.configure({ rate: { max: 9, perMs: 1000, burst: 5 }, perKey: { ordered: false } });
+    expect((await zkcli('jobs')).out).toMatch(/^QUEUE +WAITING.*\n\/app\/a +1 .* no\n\/app\/deep\/b +0 /);
+    for (const line of ['--limit 1 jobs --json', 'jobs /app --json queues --limit=1'])
+      expect(JSON.parse((await zkcli(...line.split(' '))).out)).toMatchObject({ queues: [{ path: '/app/a' }] });
+    const { out } = await start().finish(
+      'jobs /app/a add 2 -id --json\njobs /app/a --json remove -- --json\njobs /app/deep/b\n',
+    );
+    expect(out).toContain('Added job --json\n{"path":"/app/a","id":"--json"}\n');
+    expect(out).toMatch(/9 in 1 s \(bursts of 5\), .*no order within a key/);
+    expect(await zkcli('--limit', '1', 'ls', '/')).toMatchObject({ code: 2 });
+  });
+
   it('refuses wrong words with the remedy', async () => {
     const refusals = {
       'retyr a': 'It has: status, list',
@@ -154,6 +191,13 @@ describe('zkcli jobs', () => {
       'clean done -limit 7': 'jobs path clean state [-older time]',
       'remove a b': 'jobs path remove id',
       'list done -limit many': '-limit takes a whole number',
+      'clean failed -match ""': 'search text is empty',
+      'clean failed --match=': 'search text is empty',
+      'clean failed -match': 'Missing argument',
+      'clean failed -match --json': 'search text is missing',
+      'clean failed acme': 'jobs path clean state',
+      'retry-all -match " "': 'search text is empty',
+      'find a -limit 0': 'at least 1',
       'add {a:1}': 'pass -bytes',
       add: 'either the data or -file',
     };
@@ -171,6 +215,7 @@ describe('zkcli jobs', () => {
     await stop();
     for (const words of [
       ['list', 'failed'],
+      ['find', EVIL],
       ['get', EVIL],
       ['retry', EVIL],
     ]) {
