@@ -85,7 +85,11 @@ export class JobSearch {
     try {
       const counts = await queue.counts({ signal });
       this.#total = states.reduce((sum, state) => sum + counts[state], 0);
-      for (const state of states) await queue.getJobs(state, { where: this.#note, signal });
+      for (const state of states) {
+        // A job that moves meanwhile can come twice.
+        const matched = new Set<string>();
+        await queue.getJobs(state, { where: (job) => this.#note(job, matched), signal });
+      }
       if (!signal.aborted) this.#state = 'done';
     } catch (error) {
       this.stop(readProblemOf(error));
@@ -93,11 +97,13 @@ export class JobSearch {
   }
 
   /** The page of `getJobs` never fills, so it goes through the whole state. */
-  readonly #note = (job: JobInfo<Uint8Array>): false => {
+  #note(job: JobInfo<Uint8Array>, matched: Set<string>): false {
     if (this.#found.isFull) this.stop("A search can't hold more jobs. Act on these, or search for a narrower text.");
     if (this.#state !== 'running') return false;
     this.#visited++;
-    if (this.matches(job)) this.#found.add(job);
+    if (matched.has(job.id) || !this.matches(job)) return false;
+    matched.add(job.id);
+    this.#found.add(job);
     return false;
-  };
+  }
 }

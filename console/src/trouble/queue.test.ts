@@ -30,6 +30,7 @@ it('the time that a job waits for a rate does not count as time without workers'
   }
 });
 
-it('a job that is counted as waiting, but not listed so, needs no worker', async () => {
+it('a job that is counted as waiting, but is not listed or not due, needs no worker', async () => {
   expect(await levelsAt(HOUR, {}, [])).toEqual([]);
+  expect(await levelsAt(-HOUR, {})).toEqual([]);
 });

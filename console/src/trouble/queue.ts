@@ -30,8 +30,8 @@ export interface JobSample {
   readonly lastFailedAt: number | undefined;
   /** Without workers: since when jobs could have started, and none has ended. */
   readonly stalledSince: number | undefined;
-  /** Without workers: the jobs that are counted as waiting are all delayed, by the lists. */
-  readonly hasNoDueJob?: boolean;
+  /** Without workers: when one is needed, if the list has all waiting jobs. A job behind its key may not be due yet. */
+  readonly firstDueAt?: number | undefined;
   /** It serves a later read with the same key, up to this time of the reader's own clock. */
   readonly validity: { readonly key: string; readonly until: number };
 }
@@ -39,7 +39,7 @@ export interface JobSample {
 export function troublesOfQueue(facts: QueueFacts, now: number): Trouble[] {
   const { counts, sample } = facts;
   const troubles: Trouble[] = [];
-  if (isUnattended(facts) && !sample.hasNoDueJob) {
+  if (isUnattended(facts) && (sample.firstDueAt ?? now) - now < LONG_MS_MIN) {
     // Without workers, a running job is that of a dead one.
     const jobs = capitalized(counted(counts.waiting + counts.running, 'job waits', 'jobs wait'));
     troubles.push({
@@ -127,13 +127,12 @@ async function readSample(queue: Queue, figures: Figures, signal: AbortSignal): 
   const mayBeSlow = running.some(({ startedAt }) => Math.abs(Date.now() - startedAt) > LONG_MS_MIN / 2);
   const done = await list('done', mayBeSlow ? SAMPLED.done : Number(isStalled));
   const faults = failed.filter((job) => !isCancelled(job));
+  const dueTimes = waiting.map(({ dueAt }) => dueAt.getTime()).sort((a, b) => a - b);
+  const hasAll = listsWaiting && waiting.length < SAMPLED.waiting && counts.running === 0;
   const signsOfLife = [
     ...[...done, ...faults].flatMap(({ finishedAt }) => finishedAt?.getTime() ?? []),
     ...running.map(({ startedAt }) => startedAt),
-    ...waiting
-      .map(({ dueAt }) => dueAt.getTime())
-      .sort((a, b) => a - b)
-      .slice(0, 1),
+    ...dueTimes.slice(0, 1),
   ];
   return {
     running,
@@ -142,7 +141,7 @@ async function readSample(queue: Queue, figures: Figures, signal: AbortSignal): 
     cancelled: failed.length - faults.length,
     lastFailedAt: faults[0]?.finishedAt?.getTime(),
     stalledSince: isStalled ? largest(signsOfLife) + intervalMsOf(await queue.getLimits({ signal })) : undefined,
-    hasNoDueJob: listsWaiting && waiting.length === 0 && counts.running === 0,
+    firstDueAt: hasAll ? (dueTimes[0] ?? Number.POSITIVE_INFINITY) : undefined,
     validity: { key: keyOf(figures), until: performance.now() + Math.max(VALID_MS.min, costMs) },
   };
 }
