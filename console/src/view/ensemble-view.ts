@@ -6,7 +6,6 @@ import { JobSearch, type JobSearchRequest } from '../job/job-search.ts';
 import { KINDS, kindOf } from '../kind/table.ts';
 import { recognize } from '../recipe/recognize.ts';
 import { type Survey, survey, ZNODES_MAX } from '../recipe/survey.ts';
-import { Refusal } from '../refusal.ts';
 import { withQueue } from '../site/queue-calls.ts';
 import { messageOf, shownPath } from '../wording.ts';
 import { Mirror } from '../znode/mirror.ts';
@@ -142,8 +141,6 @@ export class EnsembleView {
   /** It replaces the page's last one. @throws Refusal */
   startJobSearch(request: JobSearchRequest): void {
     const { path } = request;
-    if (this.#recipes.get(path)?.kind !== 'job-queue')
-      throw new Refusal(409, `The page shows no job queue at ${path}.`);
     const search = new JobSearch(request);
     this.#jobSearch?.stop();
     this.#jobSearch = search;
