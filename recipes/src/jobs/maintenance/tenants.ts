@@ -67,10 +67,10 @@ export class Tenants {
     ]);
     if (isParked || !isThere) return;
     let behind: Ticket[] = [];
-    for await (const links of key === undefined ? [] : new KeyLinks(reader, path, key).inOrder())
-{ behind = behind.concat(links.flatMap(({ ticketName }) => readTicket(ticketName) ?? []));
- if (behind.length >= LOOK_AHEAD) break;
-}
+    for await (const links of key === undefined ? [] : new KeyLinks(reader, path, key).inOrder()) {
+      behind = behind.concat(links.flatMap(({ ticketName }) => readTicket(ticketName) ?? []));
+      if (behind.length >= LOOK_AHEAD) break;
+    }
     await commits.readTime();
     // The holder goes last, so that its key passes them all.
     const early = [...behind.filter((ticket) => !isDue(ticket, commits.time.earliest)), holder];
