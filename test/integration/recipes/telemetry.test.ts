@@ -271,11 +271,11 @@ it('all clients count, without their namespaces; a lease is a lock, and is logge
   expect([...logger.info.mock.calls, ...logger.warn.mock.calls].join()).not.toContain('/pool');
 });
 
-it('tracedSerializer reads plain items, but the plain serializer does not read traced ones', () => {
+it('tracedSerializer reads plain items, and the plain serializer reads traced ones', () => {
   const [plain, traced] = [json(), tracedSerializer(json())];
   const item = withTrace(plain, () => ({ traceparent: '00' })).serialize(17);
   expect([traced.deserialize(plain.serialize(17)), traced.deserialize(item)]).toEqual([17, 17]);
-  expect(() => plain.deserialize(item)).toThrow();
+  expect(plain.deserialize(item)).toBe(17);
 });
 
 it('shards count their keys and runs, with no label for a key', async () => {
