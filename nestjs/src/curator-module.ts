@@ -1,5 +1,5 @@
 /** The providers of the client and its recipes. */
-import type { DynamicModule, FactoryProvider, InjectionToken } from '@nestjs/common';
+import type { DynamicModule, FactoryProvider, InjectionToken, Provider } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { CuratorFramework, IllegalStateError } from 'zookeeper-client-ts';
 import { JobQueue, type JobQueueOptions, lockManager, type Model } from 'zookeeper-recipes-ts';
@@ -8,6 +8,7 @@ import { CuratorHealthIndicator } from './health-indicator.ts';
 import { ClientHooks, checkOneRoot, WorkHooks } from './lifecycle.ts';
 import { type AsyncOptions, type CuratorModuleOptions, provideOptions, type RegisterQueueOptions } from './options.ts';
 import { LOCKS_PATH, pathOf } from './paths.ts';
+import { chooseOptions, optionsTokenOf } from './queue-options.ts';
 import { CURATOR_LOCKS, CURATOR_OPTIONS, getModelToken, getQueueToken } from './tokens.ts';
 
 /**
@@ -44,9 +45,12 @@ export class CuratorModule {
     };
   }
 
-  /** Provides queues to the module that imports it: for {@link InjectQueue} and {@link Processor}. */
+  /**
+   * Provides queues to the module that imports it: for {@link InjectQueue} and {@link Processor}. With its name alone, a
+   * queue has the options that another module gives it. Two different sets of options cause a warning.
+   */
   static registerQueue(...queues: readonly RegisterQueueOptions[]): DynamicModule {
-    return CuratorModule.registerQueueAsync(...queues.map((queue) => ({ name: queue?.name, useFactory: () => queue })));
+    return provideQueues(queues, (provide, useValue) => [{ provide, useValue }]);
   }
 
   /** Like {@link registerQueue}, with options that other providers compute. */
@@ -56,21 +60,11 @@ export class CuratorModule {
       'createRegisterQueueOptions'
     >)[]
   ): DynamicModule {
-    const providers = queues.flatMap((queue) => {
-      const token = getQueueToken(queue.name);
-      const optionsToken = `${token} (options)`;
-      const open = (client: CuratorFramework, { name: _name, ...options }: Partial<RegisterQueueOptions> = {}) =>
-        new JobQueue(client, pathOf('queue', queue.name), options);
-      return [
-        ...provideOptions('registerQueueAsync(options)', optionsToken, queue, 'createRegisterQueueOptions'),
-        withClient(token, open, optionsToken),
-      ];
-    });
     return {
-      module: CuratorModule,
+      ...provideQueues(queues, (token, queue) =>
+        provideOptions('registerQueueAsync(options)', token, queue, 'createRegisterQueueOptions'),
+      ),
       imports: queues.flatMap(({ imports = [] }) => imports),
-      providers,
-      exports: queues.map(({ name }) => getQueueToken(name)),
     };
   }
 
@@ -92,6 +86,21 @@ export class CuratorModule {
 
 /** See `lifecycle.ts`. */
 class CuratorWorkModule {}
+
+function provideQueues<Queue extends { readonly name: string }>(
+  queues: readonly Queue[],
+  provideOptionsOf: (token: string, queue: Queue) => Provider[],
+): DynamicModule {
+  const providers = queues.flatMap((queue, index) => {
+    const token = getQueueToken(queue?.name);
+    const path = pathOf('queue', queue.name);
+    const optionsToken = optionsTokenOf(path, index);
+    const open = async (client: CuratorFramework, container: ModulesContainer, own: unknown) =>
+      new JobQueue(client, path, await chooseOptions(container, path, own));
+    return [...provideOptionsOf(optionsToken, queue), withClient(token, open, ModulesContainer, optionsToken)];
+  });
+  return { module: CuratorModule, providers, exports: queues.map(({ name }) => getQueueToken(name)) };
+}
 
 const provideClient = (): FactoryProvider => ({
   provide: CuratorFramework,

@@ -3,6 +3,7 @@ import { Inject, Injectable, type Scope } from '@nestjs/common';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkFlag, checkOptions, nameOfKind } from 'zookeeper-client-ts/internal';
 import type { ActiveJob, JobQueueEvents, LeaderSelectorOptions, Model, ScheduleOptions } from 'zookeeper-recipes-ts';
+import { type Injected, isInjected, resolveArgument } from './injected.ts';
 import type { ProcessorOptions } from './options.ts';
 import { checkName } from './paths.ts';
 import { addRole } from './roles.ts';
@@ -13,10 +14,11 @@ const QUEUE_OPTIONS = new Set(['name', 'scope']);
 /**
  * Lets the method `process` of a provider work on the jobs of a registered queue, as `JobQueue.work` does. A provider with
  * the scope of a request is made for each job, which is its `REQUEST`.
+ * @param options or `{ inject, useFactory }`, which computes them from other providers
  */
 export function Processor(
   queue: string | { readonly name: string; readonly scope?: Scope | undefined },
-  options: ProcessorOptions = {},
+  options: ProcessorOptions | Injected<ProcessorOptions> = {},
 ): ClassDecorator {
   const given = typeof queue === 'object' ? queue : { name: queue };
   checkOptions('@Processor({ name, scope }, options)', given, QUEUE_OPTIONS);
@@ -24,7 +26,10 @@ export function Processor(
   checkName('the queue of @Processor', name);
   return (target) => {
     if (scope !== undefined) Injectable({ scope })(target);
-    addRole('@Processor', target.prototype, { kind: 'processor', method: 'process', name, options });
+    addRole('@Processor', target.prototype, { kind: 'processor', method: 'process' }, async (module) => ({
+      name,
+      options: await resolveArgument(module, 'options', options),
+    }));
   };
 }
 
@@ -46,7 +51,9 @@ export abstract class WorkerHost {
  */
 export function OnWorkerEvent(event: keyof JobQueueEvents<unknown> | 'active' | 'completed'): MethodDecorator {
   return (target, method) =>
-    addRole('@OnWorkerEvent', target, { kind: 'listener', method, event: event === 'completed' ? 'done' : event });
+    addRole('@OnWorkerEvent', target, { kind: 'listener', method }, async () => ({
+      event: event === 'completed' ? 'done' : event,
+    }));
 }
 
 /** The options of `schedule`, and these. */
@@ -66,21 +73,40 @@ export interface CronOptions extends Omit<ScheduleOptions, 'cron' | 'everyMs'> {
  * Runs a method at each tick, on one of all instances, as `schedule` does. It gets the leadership and the tick's `Date`.
  *
  * Unlike in `@nestjs/schedule`, the default time zone is UTC, a tick that throws is retried, and the latest missed tick runs.
+ *
+ * Each argument can be `{ inject, useFactory }`, which computes it from other providers.
  */
-export function Cron(cron: string, options: CronOptions): MethodDecorator {
-  if (typeof cron !== 'string') {
-    const remedy = 'for work at one time, add a job with { delayMs, id }';
+export function Cron(cron: string | Injected<string>, options: CronOptions | Injected<CronOptions>): MethodDecorator {
+  if (typeof cron !== 'string' && !isInjected(cron)) {
+    const remedy =
+      typeof cron === 'object'
+        ? 'for work at one time, add a job with { delayMs, id }'
+        : 'for one from the configuration, pass { inject, useFactory }';
     throw new InvalidArgumentError('cron', `@Cron takes an expression, not ${nameOfKind(cron)}: ${remedy}`);
   }
+  const call = `@Cron(${isInjected(cron) ? 'cron' : `'${cron}'`}, { name })`;
+  const fixed = isInjected(options) ? undefined : checkCronOptions(call, options);
+  return (target, method) =>
+    addRole('@Cron', target, { kind: 'cron', method }, async (module) => {
+      const { name, disabled, ofSchedule } =
+        fixed ?? checkCronOptions(call, await resolveArgument(module, 'options', options));
+      return {
+        name,
+        disabled,
+        options: { ...ofSchedule, cron: disabled ? undefined : await resolveArgument(module, 'cron', cron) },
+      };
+    });
+}
+
+function checkCronOptions(call: string, options: CronOptions) {
   const { name, disabled = false, waitForCompletion = true, ...ofSchedule } = options ?? {};
-  checkName(`@Cron('${cron}', { name })`, name);
+  checkName(call, name);
   checkFlag('@Cron(cron, options)', 'disabled', disabled);
   if (!waitForCompletion) {
     const remedy = 'for runs side by side, let the method add a job to a queue';
     throw new InvalidArgumentError('waitForCompletion', `the runs of @Cron never overlap: ${remedy}`);
   }
-  return (target, method) =>
-    addRole('@Cron', target, { kind: 'cron', method, name, disabled, options: { ...ofSchedule, cron } });
+  return { name, disabled, ofSchedule };
 }
 
 /**
@@ -89,10 +115,18 @@ export function Cron(cron: string, options: CronOptions): MethodDecorator {
  *
  * If the method returns earlier, the instance still leads. If it throws, the error is logged, and another instance leads.
  * @param name the election lies at `/leaders/<name>`. A name that begins with a slash is the whole path
+ * @param options or `{ inject, useFactory }`, which computes them from other providers
  */
-export function Leader(name: string, options: LeaderSelectorOptions = {}): MethodDecorator {
+export function Leader(
+  name: string,
+  options: LeaderSelectorOptions | Injected<LeaderSelectorOptions> = {},
+): MethodDecorator {
   checkName('@Leader(name)', name);
-  return (target, method) => addRole('@Leader', target, { kind: 'leader', method, name, options });
+  return (target, method) =>
+    addRole('@Leader', target, { kind: 'leader', method }, async (module) => ({
+      name,
+      options: await resolveArgument(module, 'options', options),
+    }));
 }
 
 /** Injects the `JobQueue` that `CuratorModule.registerQueue` has made. */

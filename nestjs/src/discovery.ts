@@ -1,11 +1,9 @@
 /** Finds the decorated providers and controllers of an application. */
-import { ContextIdFactory, ModuleRef, type ModulesContainer } from '@nestjs/core';
+import { ContextIdFactory, type ModulesContainer } from '@nestjs/core';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { type Role, rolesOf } from './roles.ts';
+import { type Module, refOf, type Wrapper } from './container.ts';
+import { type DeclaredRole, inMethod, type Role, rolesOf } from './roles.ts';
 import { getQueueToken } from './tokens.ts';
-
-type Module = NonNullable<ReturnType<ModulesContainer['get']>>;
-type Wrapper = NonNullable<ReturnType<Module['providers']['get']>>;
 
 export interface Decorated {
   readonly roles: readonly Role[];
@@ -17,11 +15,12 @@ export interface Decorated {
   findQueue(name: string): unknown;
 }
 
-export function findDecorated(container: ModulesContainer): Decorated[] {
+/** Also computes the injected arguments of their decorators. */
+export function findDecorated(container: ModulesContainer): Promise<Decorated[]> {
   const modules = [...container.values()];
   // An alias, or a factory that passes a provider on, holds the same object again.
   const seen = new Set<unknown>();
-  return modules.flatMap((module) =>
+  const found = modules.flatMap((module) =>
     [...module.providers.values(), ...module.controllers.values()].flatMap((wrapper) => {
       const roles = rolesOf(wrapper.instance);
       if (roles.length === 0 || wrapper.isAlias || seen.has(wrapper.instance)) return [];
@@ -29,19 +28,26 @@ export function findDecorated(container: ModulesContainer): Decorated[] {
       return [toDecorated(wrapper, roles, [module, ...module.imports, ...modules])];
     }),
   );
+  return Promise.all(found);
 }
 
 /** @param modules the nearest first, beginning with its own */
-function toDecorated(wrapper: Wrapper, roles: readonly Role[], modules: readonly [Module, ...Module[]]): Decorated {
+async function toDecorated(
+  wrapper: Wrapper,
+  declared: readonly DeclaredRole[],
+  modules: readonly [Module, ...Module[]],
+): Promise<Decorated> {
   const instance = Object(wrapper.instance);
   const isSingleton = wrapper.isDependencyTreeStatic() && !wrapper.isTransient;
-  const nameOf = ({ method }: Role): string => `${instance.constructor.name}.${String(method)}`;
-  for (const role of roles) {
+  const nameOf = ({ method }: Pick<Role, 'method'>): string => `${instance.constructor.name}.${String(method)}`;
+  const roles: Role[] = [];
+  for (const role of declared) {
     // Of another scope, Nest has only the prototype so far, and a method may be a field.
     if (isSingleton && typeof instance[role.method] !== 'function')
       throw new InvalidArgumentError(nameOf(role), 'there is no such method: add it, or remove the decorator');
+    roles.push(await role.resolve(modules[0]).catch((error) => Promise.reject(inMethod(nameOf(role), error))));
   }
-  const moduleRef = modules[0].providers.get(ModuleRef)?.instance as ModuleRef; // each module has one
+  const moduleRef = refOf(modules[0]);
   const callNew = async ({ method }: Role, args: readonly unknown[]): Promise<unknown> => {
     const contextId = ContextIdFactory.create();
     moduleRef.registerRequestByContextId(args[0], contextId);

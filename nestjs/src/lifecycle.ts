@@ -43,7 +43,7 @@ export class WorkHooks {
   async onApplicationBootstrap(): Promise<void> {
     if (!(this.#options.workers ?? true)) return;
     try {
-      this.#leaders = startWork(this.#client, findDecorated(this.#container));
+      this.#leaders = startWork(this.#client, await findDecorated(this.#container));
     } catch (error) {
       // Nest calls no further hook, and the connection would keep the process alive.
       await this.#client.close();

@@ -3,9 +3,7 @@ import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts
 import { type ActiveJob, JobQueue, type LeaderHandle, lead, schedule } from 'zookeeper-recipes-ts';
 import type { Decorated } from './discovery.ts';
 import { pathOf } from './paths.ts';
-import type { Role } from './roles.ts';
-
-type RoleOf<Kind> = Extract<Role, { readonly kind: Kind }>;
+import { inMethod, type Role, type RoleOf } from './roles.ts';
 
 /**
  * @returns the elections. Their signals must fire before the drain, which begins after the hooks of all other modules
@@ -29,26 +27,19 @@ export function startWork(client: CuratorFramework, all: readonly Decorated[]): 
         takenBy.set(path, method);
         return path;
       };
-      naming(method, () => {
+      try {
         if (role.kind === 'processor') startWorker(client, decorated, role);
         else if (role.kind === 'listener') checkListener(decorated);
         else if (role.kind === 'leader')
           leaders.push(elect(client, take(pathOf('leader', role.name)), decorated, role));
         else if (!role.disabled)
           schedule(client, take(pathOf('cron', role.name)), role.options, (...args) => decorated.call(role, ...args));
-      });
+      } catch (error) {
+        throw inMethod(method, error);
+      }
     }
   }
   return leaders;
-}
-
-/** The recipes know only the option, and an application has many decorators with it. */
-function naming(method: string, start: () => void): void {
-  try {
-    start();
-  } catch (cause) {
-    throw cause instanceof InvalidArgumentError ? new InvalidArgumentError(method, cause.message, { cause }) : cause;
-  }
 }
 
 function checkListener({ roles }: Decorated): void {

@@ -15,7 +15,10 @@ declare module '@nestjs/common' {
     useFactory: (...args: never[]) => T | Promise<T>;
     inject?: (InjectionToken | { token: InjectionToken; optional: boolean })[];
   }
-  export type Provider = FactoryProvider | { provide: InjectionToken; useClass: Type };
+  export type Provider =
+    | FactoryProvider
+    | { provide: InjectionToken; useClass: Type }
+    | { provide: InjectionToken; useValue: unknown };
   export interface ModuleMetadata {
     imports?: (Type | DynamicModule)[];
     providers?: Provider[];
@@ -36,7 +39,7 @@ declare module '@nestjs/common' {
 }
 
 declare module '@nestjs/core' {
-  import type { InjectionToken } from '@nestjs/common';
+  import type { FactoryProvider, InjectionToken, Type } from '@nestjs/common';
 
   interface ContextId {
     readonly id: number;
@@ -44,6 +47,8 @@ declare module '@nestjs/core' {
   interface InstanceWrapper {
     readonly token: InjectionToken;
     readonly instance: unknown;
+    readonly metatype: unknown;
+    readonly inject?: FactoryProvider['inject'] | null;
     readonly isAlias: boolean;
     readonly isTransient: boolean;
     isDependencyTreeStatic(): boolean;
@@ -57,6 +62,8 @@ declare module '@nestjs/core' {
   export class ModulesContainer extends Map<string, Module> {}
   export const ContextIdFactory: { create(): ContextId };
   export abstract class ModuleRef {
+    get(token: InjectionToken, options: { strict: boolean }): unknown;
+    create<T>(type: Type<T>): Promise<T>;
     resolve(token: InjectionToken, contextId: ContextId): Promise<unknown>;
     registerRequestByContextId(request: unknown, contextId: ContextId): void;
   }

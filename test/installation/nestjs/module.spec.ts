@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   Controller,
+  forwardRef,
   Get,
   Global,
   Inject,
@@ -11,7 +12,7 @@ import {
   type ModuleMetadata,
   Scope,
 } from '@nestjs/common';
-import { REQUEST } from '@nestjs/core';
+import { LazyModuleLoader, REQUEST } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { CronExpression } from '@nestjs/schedule';
 import { Test, type TestingModule, type TestingModuleBuilder } from '@nestjs/testing';
@@ -23,6 +24,7 @@ import {
   type Job,
   type JobInfo,
   JobQueue,
+  json,
   type Live,
   type LockManager,
   model,
@@ -30,6 +32,7 @@ import {
   readSchedule,
   schedule,
   string,
+  withTrace,
 } from 'curator-ts';
 import {
   Cron,
@@ -162,6 +165,196 @@ describe('the client', () => {
     await until(() => health.isHealthy().zookeeper.status === 'up');
     await app.close();
     expect(health.isHealthy()).toEqual({ zookeeper: { status: 'down', state: 'SHUTTING_DOWN' } });
+  });
+});
+
+describe('a queue that several modules register', () => {
+  type Imported = NonNullable<ModuleMetadata['imports']>[number];
+  const { registerQueue, registerQueueAsync } = CuratorModule;
+  const TEXT = { serializer: string, partitions: 1 };
+  let warn: jest.SpyInstance;
+  const warnings = () => warn.mock.calls.map(([warning]) => String(warning));
+  beforeEach(() => {
+    warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  });
+  afterEach(() => warn.mockRestore());
+
+  /** A module that provides its queue as `token`. */
+  const feature = (name: string, registration: Imported = registerQueue({ name }), token = 'feature') => ({
+    module: class {},
+    imports: [registration],
+    providers: [{ provide: token, useExisting: getQueueToken(name) }],
+  });
+
+  async function formatOf(queue: JobQueue): Promise<string> {
+    const { id } = await queue.add('a');
+    return (await new JobQueue(admin, queue.path, TEXT).getJob(id))?.data === 'a' ? 'text' : 'JSON';
+  }
+
+  describe.each<[string, () => Imported]>([
+    ['registerQueue', () => registerQueue({ name: 'mail', ...TEXT })],
+    ['a slow factory', () => registerQueueAsync({ name: 'mail', useFactory: () => sleep(100, TEXT) })],
+    ['a registration by its path', () => registerQueue({ name: '/jobs/mail', ...TEXT })],
+    ['a call that names it twice', () => registerQueue({ name: 'mail', ...TEXT }, { name: 'mail' })],
+  ])('has, by its name alone, the options of %s', (_, register) => {
+    it.each(['before', 'after'])('that is imported %s it', async (order) => {
+      const imports = [
+        forRoot(),
+        feature('other', registerQueue({ name: 'other' }), 'other'),
+        register(),
+        feature('mail'),
+      ];
+      const app = await start({ imports: order === 'before' ? imports : imports.reverse() });
+      expect([await formatOf(app.get('feature')), await formatOf(app.get('other')), warnings()]).toEqual([
+        'text',
+        'JSON',
+        [],
+      ]);
+    });
+  });
+
+  it('has them in a lazy module too, and calls their factory once', async () => {
+    const useFactory = jest.fn(() => TEXT);
+    const app = await start({
+      imports: [forRoot(), registerQueueAsync({ name: 'mail', useFactory }), registerQueue({ name: 'mail' })],
+    });
+    const lazy = await app.get(LazyModuleLoader).load(() => feature('mail'));
+    expect(await formatOf(lazy.get('feature'))).toBe('text');
+    expect(useFactory).toHaveBeenCalledTimes(1);
+  });
+
+  it('takes no options from another application', async () => {
+    const shared = feature('mail');
+    const both = await Promise.all([
+      start({ imports: [forRoot(), shared, registerQueue({ name: 'mail', ...TEXT })] }),
+      start({ imports: [forRoot(), shared] }),
+    ]);
+    expect(await Promise.all(both.map((app) => formatOf(app.get('feature'))))).toEqual(['text', 'JSON']);
+  });
+
+  it('warns once of different options, and each module keeps its own', async () => {
+    const one = feature('two', registerQueue({ name: 'two', ...TEXT, keepDone: { count: 1 } }), 'one');
+    const useFactory = () => ({ serializer: json(), partitions: 1, keepDone: { ageMs: 1 } });
+    const app = await start({
+      imports: [forRoot(), one, feature('two', registerQueueAsync({ name: 'two', useFactory }))],
+    });
+    expect([await formatOf(app.get('one')), await formatOf(app.get('feature'))]).toEqual(['text', 'JSON']);
+    expect(warnings()).toEqual([
+      expect.stringContaining('/jobs/two is registered with different options (keepDone, serializer)'),
+    ]);
+  });
+
+  it('does not warn of equal options', async () => {
+    const traced = () => withTrace(json(), () => ({}));
+    const one = registerQueue({ name: 'equal', serializer: traced(), keepDone: { count: 1, ageMs: 2 } });
+    const other = registerQueue({
+      name: 'equal',
+      keepDone: { ageMs: 2, count: 1 },
+      maxBacklog: undefined,
+      serializer: traced(),
+    });
+    await start({ imports: [forRoot(), one, other] });
+    expect(warnings()).toEqual([]);
+  });
+
+  it.each(['constructor', 'property'])('starts with a warning if its options need the queue, by a %s', async (name) => {
+    @Injectable()
+    class ByConstructor {
+      constructor(@InjectQueue(name) readonly queue: JobQueue) {}
+    }
+    @Injectable()
+    class ByProperty {
+      @InjectQueue(name) readonly queue!: JobQueue;
+    }
+    const Inner = name === 'property' ? ByProperty : ByConstructor;
+    @Injectable()
+    class Config {
+      constructor(@Inject(forwardRef(() => Inner)) readonly inner: unknown) {}
+    }
+    @Module({ imports: [registerQueue({ name })], providers: [Inner, Config], exports: [Config] })
+    class ConfigModule {}
+    await start({
+      imports: [
+        forRoot(),
+        registerQueueAsync({ name, imports: [ConfigModule], inject: [Config], useFactory: () => TEXT }),
+      ],
+    });
+    expect(warnings()).toEqual([expect.stringContaining('a provider that injects this queue')]);
+  });
+
+  it('does not wait for options that are made for each request', async () => {
+    const perRequest = registerQueueAsync({ name: 'mail', inject: [REQUEST], useFactory: () => TEXT });
+    const app = await start({ imports: [forRoot(), perRequest, feature('mail')] });
+    expect(await formatOf(app.get('feature'))).toBe('JSON');
+  });
+});
+
+describe('injected arguments', () => {
+  class Config {
+    constructor(
+      readonly name: string,
+      readonly attempts: number,
+      readonly cron?: string,
+    ) {}
+  }
+  const from = <T>(useFactory: (config: Config) => T) => ({ inject: [Config], useFactory });
+  const moduleOf = (useValue: Config) => ({
+    module: class {},
+    providers: [{ provide: Config, useValue }],
+    exports: [Config],
+  });
+
+  it.each([Scope.DEFAULT, Scope.REQUEST])(
+    'reach each decorator in scope %i, apart for each application',
+    async (scope) => {
+      @Processor(
+        { name: 'mail', scope },
+        from(async ({ attempts }) => ({ attempts, retryPauseMs: 0 })),
+      )
+      class Everything {
+        process() {
+          throw new Error('refused');
+        }
+        @Cron(
+          from(({ cron }) => String(cron)),
+          from(({ name }) => ({ name })),
+        )
+        tick() {}
+        @Leader('relay', { inject: [Config], useFactory: ({ name }: Config) => ({ id: name }) })
+        lead() {
+          events.push('leads');
+        }
+      }
+      for (const config of [new Config('a', 1, '0 1 1 1 *'), new Config('b', 2, '0 2 1 1 *')]) {
+        const { name, attempts, cron } = config;
+        const hidden = { module: class {}, imports: [moduleOf(new Config('hidden', 9))] };
+        const app = await start({
+          imports: [forRoot({ namespace: name }), moduleOf(config), hidden, MAIL],
+          providers: [Everything],
+        });
+        const job = await queueOf(app).add(1);
+        await expect(job.result()).rejects.toThrow('refused');
+        expect(await queueOf(app).getJob(job.id)).toMatchObject({ attempts });
+        await until(async () => (await readSchedule(admin, `/${name}/schedules/${name}`))?.cron === cron);
+        await until(() => events.pop());
+        const [leader] = await admin.getChildren(`/${name}/leaders/relay`);
+        expect(String((await admin.getData(`/${name}/leaders/relay/${leader}`)).data)).toBe(name);
+      }
+    },
+  );
+
+  it('are not computed for work that does not run', async () => {
+    const useFactory = jest.fn();
+    class Reports {
+      @Cron(
+        { useFactory },
+        from(({ cron }) => ({ name: 'report', disabled: cron === undefined })),
+      )
+      report() {}
+    }
+    await start({ imports: [forRoot(), moduleOf(new Config('a', 1))], providers: [Reports] });
+    await start({ imports: [forRoot({ workers: false })], providers: [Reports] });
+    expect(useFactory).not.toHaveBeenCalled();
   });
 });
 
@@ -555,6 +748,10 @@ describe('a mistake gets its remedy', () => {
   const daily = () => Cron('@daily', { name: 'report' });
   /** What JavaScript lets through. */
   const loose = (value: unknown) => value as never;
+  const startCron = (cron: unknown, options: unknown = { name: 'a' }) =>
+    startWith(decorated([Cron(loose(cron), loose(options))]));
+  const startProcessor = (options: unknown) =>
+    startWith(decorated([], [withProcess, Processor('mail', loose(options))]));
 
   it("in a warning for each option and event that only Nest's own packages have", async () => {
     const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {});
@@ -598,6 +795,24 @@ describe('a mistake gets its remedy', () => {
     ['a cron job at a date', () => Cron(loose(new Date()), { name: 'a' }), /add a job with \{ delayMs, id \}/],
     ['runs side by side', () => Cron('@daily', { name: 'a', waitForCompletion: loose(false) }), /never overlap/],
     ['a bad expression', () => startWith(decorated([Cron('daily', { name: 'a' })])), /^Service.run: cron: /],
+    ['an expression that is not set yet', () => startCron(undefined), /pass \{ inject, useFactory \}/],
+    ['a missing setting', () => startCron({ useFactory() {} }), /^Service.run: cron: .*a string, not undefined/],
+    ['a bad injected expression', () => startCron({ useFactory: () => 'daily' }), /^Service.run: cron: /],
+    ['injected options without a name', () => startCron('@daily', { useFactory: () => ({}) }), /^Service.run: name: /],
+    [
+      'a factory that throws',
+      () => startCron({ useFactory: () => JSON.parse('') }),
+      /^Service.run: cron: .*threw.*JSON/,
+    ],
+    ['an unknown provider', () => startCron({ inject: [class Config {}], useFactory() {} }), /no singleton Config/],
+    ['a provider of a request', () => startCron({ inject: [REQUEST], useFactory() {} }), /no singleton REQUEST/],
+    ['inject alone', () => startProcessor({ inject: [] }), /^Service.process: options: write \{ inject/],
+    ['an option beside a factory', () => startProcessor({ useFactory() {}, attempts: 1 }), /move attempts/],
+    [
+      'a number as text',
+      () => startProcessor({ useFactory: () => ({ concurrency: '8' }) }),
+      /^Service.process: concurrency/,
+    ],
     ['one name twice', () => startWith(decorated([daily()]), decorated([daily()])), /uses \/schedules\/report too/],
     ['a static method', () => daily()(class {}, 'run', {}), /a method that is not static/],
     ['a leader without a name', () => Leader(loose(undefined)), /@Leader\(name\) needs a name/],

@@ -188,8 +188,8 @@ const layers: Record<PackageName, readonly string[]> = {
     'index',
   ],
   nestjs: [
-    'health-indicator options paths',
-    'client roles tokens',
+    'container health-indicator options paths',
+    'client injected queue-options roles tokens',
     'decorators discovery',
     'start-work',
     'lifecycle',
