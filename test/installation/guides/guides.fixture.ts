@@ -15,7 +15,7 @@ import { root, run, write } from '../../support/process/user.fixture.ts';
 
 const folder = inject('folder');
 /** Each test file has its own. */
-const project = join(folder, `guides-${randomUUID()}`);
+export const project = join(folder, `guides-${randomUUID()}`);
 const installed = createRequire(join(folder, 'package.json'));
 const { connect }: typeof Client = installed('curator-ts');
 export const { DistributedQueue, InterProcessReadWriteLock, JobQueue, string }: typeof Recipes =

@@ -1,5 +1,5 @@
 /** The programs of `docs/guides/`, type-checked against the installed package, and run as their pages say. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { programsOf } from '../../support/manual/blocks.fixture.ts';
@@ -12,6 +12,7 @@ import {
   JobQueue,
   play,
   programsOfGuide,
+  project,
   type Reader,
   saveAndCheck,
 } from './guides.fixture.ts';
@@ -28,7 +29,14 @@ const found = ({ stdout }: Program, pattern: RegExp): string[] =>
 const tokenOf = (program: Program): number => Number(found(program, /token (\d+)/g)[0]);
 
 /** A program is on the page of its name, unless it is listed here. */
-const PAGES: Record<string, string> = { catalog: 'locks', stream: 'jobs', primes: 'jobs', balancer: 'watching' };
+const PAGES: Record<string, string> = {
+  catalog: 'locks',
+  stream: 'jobs',
+  primes: 'jobs',
+  batches: 'batches-and-outbox',
+  outbox: 'batches-and-outbox',
+  balancer: 'watching',
+};
 const pageOf = (program: string): string => PAGES[program] ?? program;
 
 /** By the names of the programs, in the order of their pages. */
@@ -364,6 +372,70 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
       async run({ finish }) {
         const outputs = await Promise.all([finish(), finish(), finish()]);
         expect(outputs.sort()).toEqual(['invoice 1\n', 'invoice 2\n', 'invoice 3\n']);
+      },
+    },
+  ],
+
+  batches: [
+    {
+      shows: 'inserts in batches, also the rest that fills none',
+      async run({ start, client }) {
+        const worker = start(...Array(203).fill('home'));
+        await using visits = new JobQueue(client, '/jobs/visits');
+        await eventually(async () => expect((await visits.counts()).done).toBe(203));
+        await worker.terminate();
+        const sizes = found(worker.program, /inserted (\d+)/g).map(Number);
+        expect(sizes.reduce((sum, size) => sum + size)).toBe(203);
+        expect(Math.max(...sizes)).toSatisfy((size: number) => size > 1 && size <= 100);
+      },
+    },
+    {
+      shows: 'fails only the bad job of a batch',
+      async run({ start, client }) {
+        const worker = start('home', '', 'cart');
+        await using visits = new JobQueue(client, '/jobs/visits');
+        await eventually(async () => expect(await visits.counts()).toMatchObject({ done: 2, failed: 1 }));
+        expect(await visits.getJobs('failed')).toMatchObject([{ data: '', attempts: 3 }]);
+        await worker.terminate();
+        expect(worker.program.stdout).toBe('inserted 1\n'.repeat(2));
+      },
+    },
+    {
+      shows: 'leaves no job of a partial batch running on SIGTERM',
+      async run({ start, client }) {
+        const worker = start('home', 'cart');
+        await using visits = new JobQueue(client, '/jobs/visits');
+        await worker.program.prints('inserted');
+        await visits.add('help');
+        await eventually(async () => expect((await visits.counts()).waiting).toBe(0));
+        await worker.terminate();
+        const inserted = found(worker.program, /inserted (\d+)/g).reduce((sum, size) => sum + Number(size), 0);
+        // A job that is claimed, but has not reached the loop yet, goes back.
+        expect(await visits.counts()).toMatchObject({ done: inserted, waiting: 3 - inserted, running: 0 });
+      },
+    },
+  ],
+
+  outbox: [
+    {
+      shows: 'runs no second job for a row that its relay has not deleted, while the queue keeps the first',
+      async run({ start, finish, client }) {
+        const outbox = join(project, 'outbox');
+        await using receipts = new JobQueue(client, '/jobs/receipts');
+        await finish('ann@example.org');
+        const [id] = readdirSync(outbox);
+        const relayRow = async () => {
+          const relay = start();
+          await eventually(() => expect(readdirSync(outbox)).toEqual([]));
+          await receipts.result(id);
+          await relay.terminate();
+          // This is what a crash before the deletion leaves.
+          writeFileSync(join(outbox, id), 'ann@example.org');
+          return relay.program.stdout;
+        };
+        expect([await relayRow(), await relayRow()]).toEqual(['sending to ann@example.org\n', '']);
+        await receipts.remove(id);
+        expect(await relayRow()).toBe('sending to ann@example.org\n');
       },
     },
   ],
