@@ -1157,6 +1157,8 @@ describe('under faults', () => {
     it(`loses and repeats no more than ${delivery} says, over lost connections and sessions`, async () => {
       const all = Array.from({ length: 120 }, (_, index) => index);
       const seen: number[] = [];
+      const END = -1;
+      const closing: Promise<void>[] = [];
       const queues = await Promise.all(
         [1, 3, 8].map(async (prefetch) => {
           const client = await newClient();
@@ -1164,6 +1166,7 @@ describe('under faults', () => {
           // What becomes uncertain is told here: the faults see to that.
           queue.on('error', () => undefined);
           const consume = async (value: number) => {
+            if (value === END) return void closing.push(queue.close());
             seen.push(value);
             await new Promise((resolve) => setTimeout(resolve, 1));
           };
@@ -1191,7 +1194,11 @@ describe('under faults', () => {
       await putting;
       const watcher = await newClient();
       await expect.poll(() => watcher.getChildren('/queue')).toEqual([]);
-      await Promise.all([producer, ...queues.map(({ queue }) => queue)].map((queue) => queue.close()));
+      // A deleted item may still be on its way, and a close would put it back. So each consumer ends at a last message.
+      const ends = new DistributedQueue(watcher, '/queue', { serializer: json<number>() });
+      await Promise.all(queues.map(() => ends.put(END)));
+      await expect.poll(() => closing.length).toBe(queues.length);
+      await Promise.all([producer, ends, ...queues.map(({ queue }) => queue)].map((queue) => queue.close()));
       if (delivery === 'at-least-once') expect([...stored].filter((value) => !seen.includes(value))).toEqual([]);
       else expect(seen.length).toBe(new Set(seen).size);
       expect(await watcher.getChildren('/queue')).toEqual([]);
