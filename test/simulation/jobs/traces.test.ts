@@ -43,7 +43,7 @@ async function first<T>(items: AsyncIterable<T>): Promise<T> {
 
 const queuesOf = ({ client, path, writer, reader }: Meeting) => ({
   producer: new JobQueue(client, path, { serializer: writer, partitions: 1 }),
-  jobs: new JobQueue(client, path, { serializer: reader }),
+  jobs: new JobQueue(client, path, { serializer: reader, partitions: 1 }),
 });
 
 const ofJob = (read: (jobs: JobQueue, meeting: Meeting) => Promise<Read>) => async (meeting: Meeting) => {
@@ -93,6 +93,13 @@ const PLACES: Record<string, (meeting: Meeting) => Promise<Read>> = {
   retry: ofJob(async (jobs) => {
     await jobs.cancel('id');
     await jobs.retry('id');
+    return await work(jobs);
+  }),
+  'the attempt after an update': ofJob(async (jobs) => {
+    for await (const job of jobs.consume()) {
+      await job.update(job.data);
+      break;
+    }
     return await work(jobs);
   }),
   getJob: ofJob(async (jobs) => ({ value: (await jobs.getJob('id'))?.data })),

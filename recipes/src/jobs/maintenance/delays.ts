@@ -14,6 +14,7 @@ import { earlierOf, type TicketFolder } from '../worker/assignment/ticket-folder
 import { TicketIndex } from '../worker/assignment/ticket-index.ts';
 import type { Picked } from '../worker/ticket-source.ts';
 import { headStartMsOf, isAmongFirst, type MaintenanceScope } from './scope.ts';
+import { rejoin } from './tenants.ts';
 
 /** Decides whether a worker that is not among the first follows the delayed jobs too. */
 export interface Standby {
@@ -108,11 +109,14 @@ export class Delays {
   }
 
   async #move(picked: Picked): Promise<void> {
-    const { layout, commits, signal } = this.#scope;
+    const { layout, roster, commits, signal } = this.#scope;
     const { folder, name } = picked;
+    const ticket = readPrefixed(name) as Ticket;
     const take = { kind: 'delete', path: `${folder.path}/${name}` } as const;
-    const put = createOp(layout.ticketOf('waiting', readPrefixed(name) as Ticket));
+    const put = createOp(layout.ticketOf('waiting', ticket));
     try {
+      const mayBeAside = roster.hadTenants && ticket.key === undefined;
+      if (mayBeAside && (await rejoin(this.#scope, ticket, () => picked.isGone))) return folder.forget(picked);
       await commits.commit({
         signal,
         apply: ({ ops }) => picked.isGone || ops.push(take, put),

@@ -48,7 +48,7 @@ export class SeatsSweep {
     for (const group of toGroups(keys, CHANGES_MAX)) {
       const swept = await Promise.all(group.map((key) => this.#tidy(key, hasNewLimits)));
       const pausing = claims ? swept.flatMap(({ seats }) => seats.filter((id) => !claims.has(id))) : [];
-      await Promise.all(pausing.map((id) => stepAside(this.#scope, { id, kib: 0 })));
+      await Promise.all(pausing.map((id) => stepAside(this.#scope, { id, kib: 0 }, 'seat')));
     }
     this.#sweptUnder = limits;
     if (names.length === 0) return SLEEP;

@@ -1,16 +1,19 @@
 /**
  * Where keys are tenants, a job that is not due holds nothing. It steps aside: its ticket loses the key, and its record keeps
- * it. The take puts it back into the line when it is due (`worker/limits/key-turn.ts`).
+ * it. When it is due, it joins the line. So does the take, for one that was promoted (`worker/limits/key-turn.ts`).
  *
- * A run that ends with a pause steps aside by itself. Producers don't know the limits, so a delayed job still joins its line.
- * The workers that follow the delayed jobs see it once it holds the key.
+ * An add and the end of a run do that themselves. The task here is for the other jobs: those of earlier versions and of former
+ * limits, and the replacements of running jobs. The workers that follow the delayed jobs see one once it holds the key.
  */
+
 import { hasCode } from 'zookeeper-client-ts';
 import { Reader } from '../../requests/reader.ts';
 import { AGAIN, type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import { CHANGES_MAX } from '../store/commits.ts';
 import { KeyLinks } from '../store/key-links.ts';
 import { isParkedUnmarked } from '../store/key-seats.ts';
+import type { FoundJob } from '../store/locate.ts';
+import { decodeRecord } from '../store/record.ts';
 import { isDue, readPrefixed, readTicket, type Ticket } from '../store/ticket.ts';
 import { headStartMsOf, type MaintenanceScope } from './scope.ts';
 
@@ -74,7 +77,7 @@ export class Tenants {
     await commits.readTime();
     // The holder goes last, so that its key passes them all.
     const early = [...behind.filter((ticket) => !isDue(ticket, commits.time.earliest)), holder];
-    await Promise.all(early.map((ticket) => stepAside(this.#scope, ticket)));
+    await Promise.all(early.map((ticket) => stepAside(this.#scope, ticket, 'line')));
   }
 }
 
@@ -82,6 +85,7 @@ export class Tenants {
 export async function stepAside(
   { layout, roster, commits, signal }: MaintenanceScope,
   { id, kib }: Pick<Ticket, 'id' | 'kib'>,
+  from: 'line' | 'seat',
 ): Promise<void> {
   const stepping = commits.commit({
     signal,
@@ -94,11 +98,50 @@ export async function stepAside(
       const isEarly = record !== undefined && record.end === undefined && !isDue(record.ticket, draft.time.earliest);
       const isShelved = claim === undefined && typeof place === 'object' && place.shelf !== 'waiting';
       if (!roster.hasTenants || !isEarly || !isShelved) return;
+      const [own, other] = from === 'line' ? [record.ticket.key, record.seat] : [record.seat, record.ticket.key];
       // With both, the seat is that of a run which the job has replaced.
-      if ((record.ticket.key === undefined) === (record.seat === undefined)) return;
+      if (own === undefined || other !== undefined) return;
       draft.once(roster.gate);
       draft.stepAside(job, record);
     },
   });
   await stepping.catch((error: unknown) => (hasCode(error, 'NO_AUTH') ? undefined : Promise.reject(error)));
+}
+
+/**
+ * Puts a delayed job that has stepped aside into its line, now that it is due. Left to the takes, thousands of one key would
+ * stand before the jobs of all others. False if the ticket is no such job's, or has gone, or may not be changed by us.
+ */
+export function rejoin(
+  { layout, commits, signal }: MaintenanceScope,
+  ticket: Ticket,
+  isGone: () => boolean,
+): Promise<boolean> {
+  const place = { shelf: 'delayed', path: layout.ticketOf('delayed', ticket) } as const;
+  let found: FoundJob | undefined;
+  let isRefused = false;
+  const joining = commits.commit({
+    signal,
+    bytes: ticket.kib * 1024,
+    async load(draft) {
+      found = undefined;
+      if (isRefused || isGone()) return;
+      const znode = await draft.reader.data(layout.recordOf(ticket.id), (ticket.kib + 1) * 1024);
+      const record = znode && decodeRecord(znode.data, ticket);
+      if (record?.ticket !== ticket || record.seat === undefined) return;
+      const seats = draft.seatsOf(layout, record.seat);
+      await seats.load(draft);
+      if (!seats.seats.includes(ticket.id)) found = { version: znode?.stat.version, record, place, claim: undefined };
+    },
+    apply(draft) {
+      const job = found && draft.job(layout, ticket.id, found);
+      if (job?.record === undefined || job.place !== place) return false;
+      draft.rejoin(job, job.record);
+      return true;
+    },
+    onRefused: ({ op }) => (isRefused = op.path === place.path),
+  });
+  return joining.catch((error: unknown) =>
+    hasCode(error, 'NO_AUTH', 'QUOTA_EXCEEDED') ? false : Promise.reject(error),
+  );
 }

@@ -53,6 +53,21 @@ const SHELVES_OF: Readonly<Record<BulkState, readonly Shelf[]>> = {
   done: ['done'],
 };
 
+/** One list of a shelf. `hasKey` limits it to the tickets with a key, or to those without. */
+interface Pass {
+  readonly shelf: Shelf;
+  readonly hasKey?: boolean;
+}
+
+/** They go the way that jobs do, so that none slips through. A tenant's job comes due without a key, and only then joins its line. */
+function passesOf({ tenancy }: JobLayout, state: BulkState): Pass[] {
+  const passes = SHELVES_OF[state].map((shelf) => ({ shelf }));
+  if (state !== 'waiting' || !tenancy.hasTenants) return passes;
+  return [false, true].flatMap((hasKey) =>
+    passes.filter(({ shelf }) => hasKey || shelf !== 'blocked').map((pass) => ({ ...pass, hasKey })),
+  );
+}
+
 /** A schedule's next job stays, because removing it would only skip a tick. */
 export const removeAll = (scope: BulkScope, selection: Selection): Promise<number> =>
   editAll(scope, selection, undefined, (job, edit) => {
@@ -85,9 +100,9 @@ async function editAll(
         return false;
       });
   let count = 0;
-  for (const shelf of SHELVES_OF[state])
-    for await (const entries of list(scope, state, shelf, before))
-      for await (const chosen of matching(scope, selection, shelf, entries)) {
+  for (const pass of passesOf(scope.layout, state))
+    for await (const entries of list(scope, state, pass, before))
+      for await (const chosen of matching(scope, selection, pass.shelf, entries)) {
         // No edit may be under way when the call rejects.
         for (const outcome of await Promise.allSettled(chosen.map(editOne))) {
           if (outcome.status === 'rejected') throw outcome.reason;
@@ -138,7 +153,12 @@ async function* matching(
 }
 
 /** Yields the state's jobs on one shelf in the order of their names, up to as many as one transaction takes. */
-async function* list(scope: BulkScope, state: BulkState, shelf: Shelf, before: number): AsyncGenerator<Entry[]> {
+async function* list(
+  scope: BulkScope,
+  state: BulkState,
+  { shelf, hasKey }: Pass,
+  before: number,
+): AsyncGenerator<Entry[]> {
   const { store, layout, now, signal } = scope;
   const reader = new Reader(store.client, signal);
   const folders = layout.foldersOf(shelf);
@@ -146,6 +166,7 @@ async function* list(scope: BulkScope, state: BulkState, shelf: Shelf, before: n
   const [sizes, [seats]] = await Promise.all([reader.sizes(folders), reader.sizes(mayBeParked ? [layout.seats] : [])]);
   const isInState = async ({ ticket, end }: Entry): Promise<boolean> => {
     if (end !== undefined) return end.at <= before;
+    if (hasKey === (ticket.key === undefined)) return false;
     const isLater = shelf !== 'waiting' && !isDue(ticket, now);
     const isDelayed = isLater && !(seats && (await isParkedUnmarked(reader, layout, ticket)));
     return isDelayed === (state === 'delayed');

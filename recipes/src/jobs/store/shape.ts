@@ -18,8 +18,9 @@ interface Look {
   readonly children: readonly string[];
   readonly shelves: readonly Seen[];
   readonly intake: Seen;
-  /** Read only for layout 2. */
+  /** These two are read only for layout 2. */
   readonly extension: Seen;
+  readonly settings: Seen;
 }
 
 type Seen = ZnodeData | 'hidden' | undefined;
@@ -63,7 +64,8 @@ export class Shape {
     }
     if (!isWhole(found, look)) return { kind: 'lacksFolders' };
     const blocked = statOf(look.shelves[SHELVES.indexOf('blocked')]);
-    const seen = { head: root?.stat, intake: statOf(intake), blocked };
+    const settings = look.settings === 'hidden' ? undefined : look.settings;
+    const seen = { head: root?.stat, intake: statOf(intake), blocked, settings };
     const layout = new JobLayout(this.#path, found.partitions, found.version, seen);
     return { kind: intake === undefined ? 'lacksIntake' : 'whole', layout };
   }
@@ -120,14 +122,15 @@ export class Shape {
   async #look(): Promise<Look> {
     const reader = this.#reader;
     const guess = this.#guess;
-    const [root, children, intake, extension, ...shelves] = await Promise.all([
+    const [root, children, intake, extension, settings, ...shelves] = await Promise.all([
       reader.data(this.#path),
       reader.children(this.#path),
       unlessHidden(reader.data(guess.intakePath)),
       guess.version > 1 ? unlessHidden(reader.data(guess.extension)) : undefined,
+      guess.version > 1 ? unlessHidden(reader.data(guess.settings)) : undefined,
       ...SHELVES.map((shelf) => unlessHidden(reader.data(guess.parentOf(shelf)))),
     ]);
-    return { root, children, intake, extension, shelves };
+    return { root, children, intake, extension, settings, shelves };
   }
 
   async #createMissing(): Promise<void> {

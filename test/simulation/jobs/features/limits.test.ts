@@ -86,6 +86,14 @@ describe('a burst', () => {
     }
   });
 
+  it('of a fast rate is booked at once, and the rest at that rate', async () => {
+    const { serve, addEach, runs } = await withLimits({ rate: { max: 1, perMs: 10, burst: 15 } });
+    await serve({ concurrency: 30 });
+    await addEach(numbers(30));
+    const [burstMs, allMs] = [14, 29].map((index) => runs[index].at - runs[0].at);
+    expect([burstMs < 70, Math.round(allMs / 50) * 50]).toEqual([true, 150]);
+  });
+
   it('is not used up by the workers that reach for a job in vain', async () => {
     const { run, serveElsewhere, add, runs } = await withLimits({ rate: { max: 1, perMs: HOUR, burst: 4 } });
     const seen = [];

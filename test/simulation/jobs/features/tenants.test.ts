@@ -64,13 +64,50 @@ describe.each([undefined, 2])('a tenant with a concurrency of %s', (concurrency)
   });
 });
 
-it("a tenant's job passes many reminders in few transactions", { tags: ['long'] }, async () => {
-  const { run, serve, add, addEach, started, zxid } = await withLimits({ perKey: { ordered: false } });
+it("a tenant's job passes many earlier reminders in few transactions", { tags: ['long'] }, async () => {
+  const { run, serve, add, addEach, configure, started, zxid } = await withLimits({});
   await addEach(numbers(300), 'ok', { ...KEY, delayMs: HOUR });
   await add('due', 'ok', KEY);
+  await configure({ perKey: { ordered: false } });
   const before = zxid();
   await serve();
   await run.runFor(500);
   expect(started()).toEqual(['due']);
   expect(zxid() - before).toBeLessThan(15);
+});
+
+it("a busy tenant's reminder is delayed for every call, although its producer has last seen other limits", async () => {
+  const { run, jobs, serve, configure, ask, counts } = await withLimits({});
+  const add = (id: string, delayMs = HOUR) => run.perform(() => jobs.add('hold', { id, ...KEY, delayMs }));
+  await serve();
+  await add('running', 0);
+  await configure({ perKey: { ordered: false } });
+  await add('reminder');
+  await configure({});
+  await add('ordered');
+  expect([await counts(), await ask((queue) => queue.getJobs('delayed'))]).toMatchObject([
+    { delayed: 1, waiting: 1 },
+    [{ id: 'reminder' }],
+  ]);
+  expect(await ask((queue) => queue.promote('reminder'))).toBe(true);
+});
+
+it("a tenant's reminders that come due together stand before no other job", async () => {
+  const { run, serve, add, addEach } = await withLimits({ perKey: { ordered: false } });
+  await serve();
+  await add('running', 'hold');
+  await addEach(numbers(20), 'ok', { ...KEY, delayMs: 500 });
+  await run.runFor(500);
+  expect(['waiting', 'blocked'].map((shelf) => run.childrenAt(`/jobs/${shelf}/0`).length)).toEqual([1, 19]);
+});
+
+it('removeAll misses no job that joins its line meanwhile', async () => {
+  const { run, jobs, others, addEach, ask } = await withLimits({ perKey: { ordered: false } });
+  await ask((queue) => queue.pause());
+  await addEach(['holder', 'blocked'], 'ok', KEY);
+  await addEach(numbers(5), 'ok', { ...KEY, delayMs: 1 });
+  run.world.network.shape('s1', 'c1', { delayMs: [100, 100] });
+  let worker: unknown;
+  const where = () => Boolean((worker ??= others.work(() => undefined)));
+  expect(await run.perform(() => jobs.removeAll('waiting', { where }))).toBe(7);
 });

@@ -13,7 +13,7 @@ import { type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
 import { createOp, deleteOp, writeOp } from '../../store/layout.ts';
 import { burstMsOf, intervalMsOf, type Rate as Limit } from '../../store/settings.ts';
 import type { LimitScope } from './limit.ts';
-import { HORIZON_MS, isOutdated, isSlow, LAG_MS, STARTS_MAX, savesStarts, timeOf } from './start-times.ts';
+import { HORIZON_MS, isOutdated, LAG_MS, STARTS_MAX, savesStarts, timeOf } from './start-times.ts';
 
 /** What a worker could start now. */
 export interface Demand {
@@ -36,6 +36,8 @@ interface Booking {
 
 /** A start may be used so late, or by half an interval. */
 const LATE_MS = 100;
+/** At a longer interval, a start that was booked in vain would delay the next job noticeably. */
+const SHORT_INTERVAL_MS = 100;
 /** One booking covers so much time, or two round trips. */
 const BLOCK = { ms: 25, startsMax: 256 };
 
@@ -109,12 +111,13 @@ export class Rate {
     const [intervalMs, burstMs] = [intervalMsOf(limit), burstMsOf(limit)];
     const blockMs = Math.max(BLOCK.ms, Math.min(2 * time.roundTripMs, LATE_MS));
     const count = Math.min(room, backlog, Math.ceil(blockMs / intervalMs), BLOCK.startsMax);
+    const isSlow = intervalMs > SHORT_INTERVAL_MS;
     // Otherwise all workers together can't book beyond the horizon.
-    const mustAgree = isSlow(limit) || roster.workers.length * count * intervalMs > HORIZON_MS;
+    const mustAgree = isSlow || roster.workers.length * count * intervalMs > HORIZON_MS;
     const seen =
       mustAgree || this.#aheadMs > HORIZON_MS ? (await new Reader(client).data(layout.rate))?.stat : undefined;
     if (seen !== undefined) {
-      const horizonMs = Math.min(isSlow(limit) ? backlog * intervalMs : HORIZON_MS, HORIZON_MS);
+      const horizonMs = Math.min(isSlow ? backlog * intervalMs : HORIZON_MS, HORIZON_MS);
       const aheadMs = timeOf(seen, seen.version, limit) - time.latest;
       if (aheadMs - burstMs > horizonMs && !isOutdated(aheadMs, limit))
         return aheadMs - burstMs - horizonMs * (1 - client.random() / 2);

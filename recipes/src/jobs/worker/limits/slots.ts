@@ -1,3 +1,12 @@
+/**
+ * Keeps one worker within the queue's limit of concurrency. The slots are the claims themselves, so none can leak.
+ *
+ * A transaction that adds claims has counted the children of `running`, and writes to `slots` at the version that it has
+ * read before. One that ends as many runs as it begins needs neither, so busy workers don't compete.
+ *
+ * What must always hold: after a new claim, there are no more than the limit. If a lower limit has found more, no job
+ * starts until enough have ended.
+ */
 import { atExactVersion, getOrCreate } from 'zookeeper-client-ts/internal';
 import { Backoff } from '../../../waiting/conflict-backoff.ts';
 import { OneShotWatches } from '../../../waiting/one-shot-watches.ts';

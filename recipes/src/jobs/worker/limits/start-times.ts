@@ -18,10 +18,8 @@ export const LAG_MS = 50;
 export const HORIZON_MS = 5_000;
 /** Before the version could wrap, the starts run out, and the znode is made anew. */
 export const STARTS_MAX = 2 ** 30;
-const SHORT_INTERVAL_MS = 100;
-
-/** Whether a start that was booked in vain would delay the next job noticeably. */
-export const isSlow = (rate: Rate | undefined): boolean => intervalMsOf(rate) > SHORT_INTERVAL_MS;
+/** Transactions that collide can follow each other so closely. Below it, a booking in vain costs hardly any time. */
+const SAVED_INTERVAL_MS_MIN = 20;
 
 /** By the servers' clock. */
 export const timeOf = ({ ctime }: Stat, number: number, rate: Rate): number =>
@@ -32,4 +30,5 @@ export const isOutdated = (aheadMs: number, rate: Rate): boolean =>
   aheadMs < -LAG_MS || aheadMs > 3 * HORIZON_MS + intervalMsOf(rate) + burstMsOf(rate);
 
 /** Whether the starts are counted by the claims (`saved-starts.ts`), and not booked before (`rate.ts`). */
-export const savesStarts = (rate: Rate | undefined): boolean => isSlow(rate) && burstMsOf(rate) > 0;
+export const savesStarts = (rate: Rate | undefined): boolean =>
+  intervalMsOf(rate) >= SAVED_INTERVAL_MS_MIN && burstMsOf(rate) > 0;
