@@ -140,6 +140,8 @@ class Programs {
     const index = this.#run.actors.indexOf(actor);
     // Nothing may depend on a client's wall clock.
     actor.process.clock.jumpWallClock(actor.between([-3_600_000, 0]));
+    // The programs lift limits all the time, and each would print a warning.
+    actor.client.log = () => undefined;
     const queue = await this.service.open(actor);
     queue.on('done', (job, result) => this.#endings.onEvent('done', job, result));
     queue.on('retrying', (job, error) => this.#endings.onEvent('retrying', job, error));

@@ -108,6 +108,9 @@ it('removeAll misses no job that joins its line meanwhile', async () => {
   await addEach(numbers(5), 'ok', { ...KEY, delayMs: 1 });
   run.world.network.shape('s1', 'c1', { delayMs: [100, 100] });
   let worker: unknown;
-  const where = () => Boolean((worker ??= others.work(() => undefined)));
+  const where = () => {
+    worker ??= others.work(() => undefined);
+    return true;
+  };
   expect(await run.perform(() => jobs.removeAll('waiting', { where }))).toBe(7);
 });
