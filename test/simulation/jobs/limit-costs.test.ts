@@ -31,6 +31,12 @@ it.each([10, 25, 200])(
   },
 );
 
+it.each([10, 50, 200])('30 workers reach a rate of %i a second with a burst too', LONG, async (max) => {
+  const { perSecond, perJob } = await drain({ rate: { max, perMs: 1_000, burst: 10 } }, 300);
+  expect(perSecond / max).toBeGreaterThan(0.95);
+  expect(perJob).toBeLessThan(30);
+});
+
 it('30 workers reach a rate of one a second with less than one request a second each', LONG, async () => {
   const { perSecond, perJob } = await drain({ rate: { max: 1, perMs: 1_000 } }, 60);
   expect(perSecond).toBeGreaterThan(0.95);

@@ -84,7 +84,7 @@ class Programs {
       pauses: dice.chance(0.3),
       retriesDone: dice.chance(0.2),
     };
-    this.#extendsAt = dice.chance(0.3) ? dice.between([1_000, 5_000]) : 0;
+    this.#extendsAt = dice.chance(tenancy === 'always' ? 0.6 : 0.3) ? dice.between([1_000, 5_000]) : 0;
     this.#concurrencies = Array.from({ length: WORKERS }, () => dice.between([1, 4]));
     this.#producing = new Set(run.actors.slice(WORKERS));
     const tree = new QueueTree(run);
@@ -99,7 +99,7 @@ class Programs {
     this.service = new JobService(run, {
       // Starts that a dead worker has booked are lost.
       pauseMs: BOOKED_AHEAD_MS,
-      isPaused: () => tree.state.isPaused || this.#hasOnlyReminders,
+      isPaused: () => tree.state.isPaused || this.#hasOnlyReminders || this.#awaitsTenants,
       // The `LimitChecker` knows what each key allows.
       sharesKeys: true,
       mayPass: () => true,
@@ -158,6 +158,11 @@ class Programs {
     return this.#isWoundUp && this.service.isOver && this.leftovers.length === 0;
   }
 
+  /** Until the first `configure`, a reminder rightly holds up its key. */
+  get #awaitsTenants(): boolean {
+    return this.#tenancy === 'always' && this.#tree.state.limits.perKey === undefined;
+  }
+
   get #hasOnlyReminders(): boolean {
     const { unfinished } = this.#tree;
     return (
@@ -166,7 +171,7 @@ class Programs {
   }
 
   #drawDelayMs(actor: Actor, range: [number, number]): number {
-    const mayBeLong = this.#tenancy === 'always' && this.#tree.state.limits.perKey !== undefined && this.#run.isWorking;
+    const mayBeLong = this.#tenancy === 'always' && this.#run.isWorking;
     return mayBeLong && actor.chance(0.4) ? TOMORROW_MS : actor.between(range);
   }
 
@@ -233,6 +238,7 @@ class Programs {
     const run = this.#run;
     const schedules = this.#schedules;
     while (run.isWorking || !run.isServing || ![...this.#producing].every(isDead)) await actor.pause([200, 400]);
+    if (this.#awaitsTenants) await this.service.insist(() => queue.configure(this.#limits));
     const since = run.serverTime;
     // The last call of a producer may arrive after its end.
     while (!this.#isOver) {

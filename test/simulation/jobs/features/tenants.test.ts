@@ -1,5 +1,5 @@
 /** Keys without an order: a job that is not due holds nothing. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { numbers } from '../../../support/recipes/queue.fixture.ts';
 import { EXTRAS, type Features, withLimits } from './features.fixture.ts';
 
@@ -107,10 +107,6 @@ it('removeAll misses no job that joins its line meanwhile', async () => {
   await addEach(['holder', 'blocked'], 'ok', KEY);
   await addEach(numbers(5), 'ok', { ...KEY, delayMs: 1 });
   run.world.network.shape('s1', 'c1', { delayMs: [100, 100] });
-  let worker: unknown;
-  const where = () => {
-    worker ??= others.work(() => undefined);
-    return true;
-  };
+  const where = vi.fn(() => true).mockImplementationOnce(() => Boolean(others.work(() => undefined)));
   expect(await run.perform(() => jobs.removeAll('waiting', { where }))).toBe(7);
 });
