@@ -12,6 +12,8 @@ import { dependenciesOf, injectIn, type Module, type Wrapper } from './container
 
 type Options = JobQueueOptions<unknown>;
 
+const PATIENCE_MS = 10_000;
+
 /** @param index its place in the call, which may name a queue twice */
 export const optionsTokenOf = (path: string, index: number): string => `CuratorQueueOptions_${index}_${path}`;
 
@@ -25,9 +27,10 @@ export async function chooseOptions(container: ModulesContainer, path: string, o
   if (all.length === 1) return toOptions(own);
   const usable = all.filter(({ wrapper }) => !needsQueue(modules, wrapper, path));
   // Options with the scope of a request can't be injected here. A factory that throws fails its own registration.
-  const given = await Promise.all(
+  const asking = Promise.all(
     usable.map(({ module, wrapper }) => injectIn(module, wrapper.token).catch(() => undefined)),
   );
+  const given = await unlessStuck(path, asking);
   const [chosen, ...others] = [own, ...given].map(toOptions).filter((options) => Object.keys(options).length > 0);
   if (chosen === undefined) {
     if (usable.length < all.length)
@@ -42,6 +45,19 @@ export async function chooseOptions(container: ModulesContainer, path: string, o
       `the queue ${path} is registered with different options (${differing.join(', ')}), and each module keeps its own: give them once, and only the name elsewhere`,
     );
   return chosen;
+}
+
+/** A factory can wait for the queue in a way that {@link needsQueue} can't see, as through `ModuleRef`. The start must go on. */
+function unlessStuck(path: string, asking: Promise<unknown[]>): Promise<unknown[]> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => {
+      warnOfMistake(
+        `another module's options for the queue ${path} have not come within ${PATIENCE_MS / 1_000} s, so a registration by name alone goes without them: compute them sooner, and without the queue`,
+      );
+      resolve([]);
+    }, PATIENCE_MS);
+    asking.finally(() => clearTimeout(timer)).then(resolve, reject);
+  });
 }
 
 function registrationsOf(modules: readonly Module[], path: string): { module: Module; wrapper: Wrapper }[] {

@@ -12,7 +12,7 @@ import {
   type ModuleMetadata,
   Scope,
 } from '@nestjs/common';
-import { LazyModuleLoader, REQUEST } from '@nestjs/core';
+import { LazyModuleLoader, ModuleRef, REQUEST } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { CronExpression } from '@nestjs/schedule';
 import { Test, type TestingModule, type TestingModuleBuilder } from '@nestjs/testing';
@@ -281,6 +281,25 @@ describe('a queue that several modules register', () => {
     });
     expect(warnings()).toEqual([expect.stringContaining('a provider that injects this queue')]);
   });
+
+  it('starts, and warns, if the options need the queue through ModuleRef', async () => {
+    const name = 'hidden';
+    @Injectable()
+    class Config {
+      constructor(@InjectQueue(name) readonly queue: JobQueue) {}
+    }
+    const config = { provide: 'config', inject: [ModuleRef], useFactory: (ref: ModuleRef) => ref.create(Config) };
+    @Module({ imports: [registerQueue({ name })], providers: [config], exports: ['config'] })
+    class ConfigModule {}
+    const withOptions = registerQueueAsync({
+      name,
+      imports: [ConfigModule],
+      inject: ['config'],
+      useFactory: () => TEXT,
+    });
+    await start({ imports: [forRoot(), withOptions] });
+    expect(warnings()).toEqual([expect.stringContaining('have not come within 10 s')]);
+  }, 30_000);
 
   it('does not wait for options that are made for each request', async () => {
     const perRequest = registerQueueAsync({ name: 'mail', inject: [REQUEST], useFactory: () => TEXT });

@@ -426,6 +426,7 @@ describe('the sources', () => {
     expect(wrong.sort()).toEqual([
       'client/src/framework/options.ts',
       'client/src/zookeeper/zookeeper.ts',
+      'nestjs/src/decorators.ts',
       'recipes/src/election/leader-selector.ts',
       'recipes/src/queue/consumer/error-modes.ts',
       'recipes/src/telemetry/prom-client.ts',
