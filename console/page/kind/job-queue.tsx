@@ -275,7 +275,7 @@ function Row({
           label="Due"
           at={state === 'delayed' || dueAt - addedAt > 1000 ? dueAt : undefined}
           now={now}
-          isPlanned={state === 'delayed'}
+          isPlanned={state === 'delayed' || state === 'waiting'}
         />
         {state === 'running' && startedAt !== undefined && (
           <Time label="Running for" text={duration(now - startedAt)} />

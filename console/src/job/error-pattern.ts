@@ -28,7 +28,10 @@ const URL_PATH = /(:\/\/[^\s/]+\/)\S+/g;
 const QUOTED = /(?<!\w)(["'`])[^"'`]*\1(?!\w)/g;
 const WORD = /[\p{L}\d_]+(?:[-+.@]+[\p{L}\d_]+)*/gu;
 /** A 404 needs another remedy than a 503. */
-const STATUS = { number: /^[45]\d\d$/, before: /(^|\b(status|code|statusCode|http|error|returned|with)\W{1,3})$/i };
+const STATUS = {
+  number: /^[45]\d\d$/,
+  before: /(^|\b(status|code|statusCode|http|error|failed|returned|responded|response|with)\W{1,3})$/i,
+};
 
 function withoutValues(message: string): string {
   // In JSON the quotes hold the message itself.

@@ -31,6 +31,12 @@ it('a text is found in id, key, data and error, but not in a stack or a trace', 
     expect(matches(job(fields))).toBe(false);
 });
 
+it('a generated id is found only as a whole', () => {
+  const id = 'o5h0g91gdydi00006vdl';
+  expect([id, '00006'].map((text) => toMatcher(text)(job({ id })))).toEqual([true, false]);
+  expect(['night', '00006'].map((text) => toMatcher(text)(job({ id: `nightly@${id}` })))).toEqual([true, false]);
+});
+
 it.each(['', ' \n'])('the blank text %j is refused', (text) => {
   expect(() => toMatcher(text)).toThrow('empty');
 });
@@ -42,6 +48,7 @@ it.each([
   ['GET https://api.example.com/users/ann: status code 404', 'GET https://api.example.com/… status code 404'],
   [`can't find 'ann' or "bob"`, `can't find '…' or "…"`],
   ['{"error":"declined","id":7}', '{"error":"declined","id":…}'],
+  ['Request failed: 404', 'Request failed: 404'],
   ['wrong password=sesame', 'wrong password=••••••'],
 ])('the pattern of %j is %j', (message, pattern) => {
   expect(errorPatternOf({ error: failure(message) })).toBe(`Error: ${pattern}`);

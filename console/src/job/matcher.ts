@@ -7,8 +7,12 @@ import { unwrapTrace } from '../znode/trace.ts';
 
 export type Matcher = (job: Pick<JobInfo<Uint8Array>, 'id' | 'key' | 'data' | 'error'>) => boolean;
 
+/** An id that the queue has made, or that part of the id of a schedule's job. Many jobs share most of it. */
+const GENERATED = /(^|@)[0-9a-z]{12}00[0-9a-z]{6}$/;
+
 /**
  * Looks in id, key, data and error, in any case. Stacks and traces don't count: their numbers would match by chance.
+ * So would a part of a generated id.
  * @throws Refusal for a blank text, which would match every job
  */
 export function toMatcher(text: string): Matcher {
@@ -16,7 +20,11 @@ export function toMatcher(text: string): Matcher {
   const wanted = text.toLowerCase();
   const isIn = (field = '') => field.toLowerCase().includes(wanted);
   return ({ id, key, data, error }) =>
-    isIn(id) || isIn(key) || textsOf(data).some(isIn) || isIn(error && describeFailure(readFailure(error)));
+    id.toLowerCase() === wanted ||
+    isIn(id.replace(GENERATED, '$1')) ||
+    isIn(key) ||
+    textsOf(data).some(isIn) ||
+    isIn(error && describeFailure(readFailure(error)));
 }
 
 /** As it is shown, and without JSON's escapes. */

@@ -56,15 +56,9 @@ export function planForGroup(
     outcome: () => `${isRetry ? 'Retried' : 'Removed'} ${counted(changed, `${state} job`)} of a search`,
     async carryOut() {
       const times = new Map(jobs.map(({ id, at }) => [id, at]));
-      const where = (job: JobInfo<Uint8Array>) =>
-        job.state === state && times.get(job.id) === timeOf(job) && jobSearch.matches(job);
+      const where = (job: JobInfo<Uint8Array>) => times.get(job.id) === timeOf(job) && jobSearch.matches(job);
       const options = { where, ...BULK_LIMIT };
-      const edit = async (queue: Queue): Promise<number> => {
-        if (isRetry) return await queue.retryAll('failed', options);
-        // Tomorrow's job behind its key is listed as waiting, but removed as delayed. It goes before it can get the key.
-        const early = state === 'waiting' ? await queue.removeAll('delayed', options) : 0;
-        return early + (await queue.removeAll(state, options));
-      };
+      const edit = (queue: Queue) => (isRetry ? queue.retryAll('failed', options) : queue.removeAll(state, options));
       changed = await withQueue(client, path, (queue) => editAll(queue, () => edit(queue)));
       jobSearch.forget(jobs);
     },

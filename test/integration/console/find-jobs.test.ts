@@ -163,7 +163,7 @@ describe('a search for jobs', () => {
     ]);
     await queue.cancel('never');
     await write('remove-group', await search('bolt'));
-    expect(await queue.counts()).toMatchObject({ waiting: 0, delayed: 1 });
+    expect(await queue.counts()).toMatchObject({ waiting: 0, delayed: 2 });
     await write('remove-group', await search('bolt'));
     await expect(write('retry-group', await search('bolt'))).rejects.toThrow('were cancelled');
   });

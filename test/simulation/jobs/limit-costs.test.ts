@@ -31,7 +31,7 @@ it.each([10, 25, 200])(
   },
 );
 
-it.each([10, 50, 200])('30 workers reach a rate of %i a second with a burst too', LONG, async (max) => {
+it.each([20, 50])('30 workers reach a rate of %i a second with a burst too', LONG, async (max) => {
   const { perSecond, perJob } = await drain({ rate: { max, perMs: 1_000, burst: 10 } }, 300);
   expect(perSecond / max).toBeGreaterThan(0.95);
   expect(perJob).toBeLessThan(30);

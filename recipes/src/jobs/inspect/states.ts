@@ -1,8 +1,8 @@
 /** Which tickets make up each state of jobs, and in which order. */
 import type { Shelf } from '../store/layout.ts';
-import { filledFolders } from '../store/listing.ts';
+import { filledFolders, sizeOf } from '../store/listing.ts';
 import { Locator } from '../store/locate.ts';
-import { readTicket } from '../store/ticket.ts';
+import { isDue, readTicket } from '../store/ticket.ts';
 import { type Entry, inGroups, inSmallGroups, toEntries } from './entries.ts';
 import type { JobState } from './job-info.ts';
 import { type Section, walk } from './pages.ts';
@@ -28,43 +28,62 @@ export async function listRunning({ reader, layout }: Survey): Promise<Entry[]> 
     .map((claim) => ({ ticket: claim.ticket, claim }));
 }
 
-/** Yields all jobs of the state, as many as may be read at once. */
+/**
+ * Yields all jobs of the state, as many as may be read at once. A search is how people try a deletion, so it goes by a job's own
+ * time, as that does.
+ */
 export async function* walkState(survey: Survey, state: JobState): AsyncGenerator<Entry[]> {
   if (state === 'running') return yield* inSmallGroups(await listRunning(survey));
   let left = keptCountOf(survey, state);
-  for await (const names of walk(survey.reader, sectionsOf(survey, state))) {
+  for await (const names of walk(survey.reader, sectionsOf(survey, state, true))) {
     for (const some of inGroups(names.slice(0, left))) yield* inSmallGroups(toEntries(some, state));
     left -= names.length;
     if (left <= 0) return;
   }
 }
 
-export function sectionsOf(survey: Survey, state: Exclude<JobState, 'running'>): AsyncIterable<Section> | Section[] {
-  const { folders, keep, hasWorkers, now } = survey;
+/**
+ * A later section is read only if the page reaches it.
+ * @param byOwnTime whether a job behind its key is delayed until it is due. Otherwise it is waiting, as in the counts.
+ */
+export async function* sectionsOf(
+  survey: Survey,
+  state: Exclude<JobState, 'running'>,
+  byOwnTime = false,
+): AsyncGenerator<Section> {
+  const { reader, layout, folders, keep, hasWorkers, now } = survey;
   const after = (time: number) => ({ side: 'after', time }) as const;
-  if (state === 'waiting') return waitingSections(survey);
-  if (state === 'delayed')
-    return [{ folders: folders.delayed, order: 'time', parked: 'none', cut: hasWorkers ? undefined : after(now) }];
-  return [{ folders: folders[state], order: 'newest', cut: after(now - keep[state].ageMs) }];
+  if (state === 'delayed') {
+    yield { folders: folders.delayed, order: 'time', parked: 'none', cut: hasWorkers ? undefined : after(now) };
+    if (byOwnTime) yield await blockedSection(survey, state);
+  } else if (state === 'waiting') {
+    const due = await dueIn(survey);
+    yield {
+      folders: [...folders.waiting, ...due.folders],
+      order: 'ticket',
+      parked: 'none',
+      cut: { side: 'upTo', time: now },
+    };
+    const [blocked, [seats]] = await Promise.all([
+      blockedSection(survey, byOwnTime ? state : undefined),
+      reader.sizes(layout.version > 1 && folders.delayed.length > 0 ? [layout.seats] : []),
+    ]);
+    yield { folders: seats ? folders.delayed : [], order: 'ticket', parked: 'only' };
+    yield blocked;
+  } else yield { folders: folders[state], order: 'newest', cut: after(now - keep[state].ageMs) };
 }
 
-/** The jobs that may run, the parked ones, and those behind their key. A later section is read only if the page reaches it. */
-async function* waitingSections(survey: Survey): AsyncGenerator<Section> {
-  const { reader, layout, folders, now } = survey;
-  const due = await dueIn(survey);
-  yield {
-    folders: [...folders.waiting, ...due.folders],
-    order: 'ticket',
-    parked: 'none',
-    cut: { side: 'upTo', time: now },
-  };
-  const [blocked, claims, [seats]] = await Promise.all([
+/** The jobs behind their key. @param only those whose own time gives them this state */
+async function blockedSection({ reader, layout, now }: Survey, only?: 'waiting' | 'delayed'): Promise<Section> {
+  const [folders, claims] = await Promise.all([
     filledFolders(reader, layout.foldersOf('blocked')),
     new Locator(reader, layout).claims(),
-    reader.sizes(layout.version > 1 && folders.delayed.length > 0 ? [layout.seats] : []),
   ]);
-  yield { folders: seats ? folders.delayed : [], order: 'ticket', parked: 'only' };
-  // A job that was replaced while it ran counts as running.
-  const has = (name: string) => claims.has(readTicket(name)?.id ?? '');
-  yield { folders: blocked, order: 'ticket', except: claims.size === 0 ? undefined : { count: claims.size, has } };
+  const has = (name: string) => {
+    const ticket = readTicket(name);
+    // A job that was replaced while it ran counts as running.
+    return ticket !== undefined && (claims.has(ticket.id) || only === (isDue(ticket, now) ? 'delayed' : 'waiting'));
+  };
+  const count = only === undefined ? claims.size : sizeOf(folders);
+  return { folders, order: 'ticket', except: count === 0 ? undefined : { count, has } };
 }

@@ -39,8 +39,7 @@ export interface BulkScope {
 export interface Selection {
   readonly state: BulkState;
   readonly olderThanMs: number;
-  /** @param shownAs the job's state, as `getJob` shows it */
-  readonly where: ((record: JobRecord, shownAs: BulkState) => boolean) | undefined;
+  readonly where: ((record: JobRecord) => boolean) | undefined;
 }
 
 /** So many names are in memory at once. */
@@ -102,7 +101,7 @@ async function editAll(
   let count = 0;
   for (const pass of passesOf(scope.layout, state))
     for await (const entries of list(scope, state, pass, before))
-      for await (const chosen of matching(scope, selection, pass.shelf, entries)) {
+      for await (const chosen of matching(scope, selection, entries)) {
         // No edit may be under way when the call rejects.
         for (const outcome of await Promise.allSettled(chosen.map(editOne))) {
           if (outcome.status === 'rejected') throw outcome.reason;
@@ -135,7 +134,6 @@ function isAsChosen(record: JobRecord | undefined, chosen: Chosen, state: BulkSt
 async function* matching(
   scope: BulkScope,
   { state, olderThanMs, where }: Selection,
-  shelf: Shelf,
   entries: Entry[],
 ): AsyncGenerator<Chosen[]> {
   if (where === undefined) return yield entries;
@@ -147,7 +145,7 @@ async function* matching(
       const record = records[index];
       scope.checkWanted();
       if (record === undefined || !isAsChosen(record, entry, state, now - olderThanMs)) return [];
-      return where(record, shelf === 'blocked' ? 'waiting' : state) ? [record] : [];
+      return where(record) ? [record] : [];
     });
   }
 }

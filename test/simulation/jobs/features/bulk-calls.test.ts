@@ -58,6 +58,8 @@ describe('removeAll', () => {
     expect(await ask((queue) => queue.promote('waiting for the limit'))).toBe(false);
     const listed = await ask((queue) => queue.getJobs(state));
     expect(listed.some(({ id }) => id === parked?.id)).toBe(state === 'waiting');
+    const found = await ask((queue) => queue.getJobs(state, { where: (job) => job.state === state }));
+    expect(found.map(({ id }) => id).sort()).toEqual(run.childrenAt('/jobs/jobs').filter((id) => id.startsWith(state)));
     const others = run.childrenAt('/jobs/jobs').filter((id) => !id.startsWith(state));
     await ask((queue) => queue.removeAll(state));
     expect(run.childrenAt('/jobs/jobs')).toEqual(others);

@@ -1,7 +1,7 @@
 /**
  * Keeps one worker within a slow rate that has a burst. Several workers reach for each job, and if each booked a start
  * (`rate.ts`), one job could use up what the queue has saved in hours. So the claim's own transaction counts the start.
- * Rivals collide at that, which costs little up to 50 starts a second.
+ * Rivals collide at that, which costs little up to 20 starts a second.
  */
 import { atExactVersion, getOrCreate } from 'zookeeper-client-ts/internal';
 import { Backoff } from '../../../waiting/conflict-backoff.ts';

@@ -18,8 +18,8 @@ export const LAG_MS = 50;
 export const HORIZON_MS = 5_000;
 /** Before the version could wrap, the starts run out, and the znode is made anew. */
 export const STARTS_MAX = 2 ** 30;
-/** Transactions that collide can follow each other so closely. Below it, a booking in vain costs hardly any time. */
-const SAVED_INTERVAL_MS_MIN = 20;
+/** Of claims that collide, one transaction gets through in two round trips. Below this, that would lower the rate. */
+const SAVED_INTERVAL_MS_MIN = 50;
 
 /** By the servers' clock. */
 export const timeOf = ({ ctime }: Stat, number: number, rate: Rate): number =>
