@@ -271,6 +271,8 @@ describe('InterProcessMultiLock', () => {
   it('holds all, or gives back what it had', async () => {
     const [a, b] = (await newClients(2)) as [CuratorFramework, CuratorFramework];
     const blocked = await new InterProcessMutex(b, '/locks/to').acquire();
+    // On a busy machine, the time may be up before the lock has made its folder.
+    await a.create('/locks/from');
     const both = new InterProcessMultiLock(a, ['/locks/from', '/locks/to']);
     await expect(both.acquire({ timeoutMs: 50 })).rejects.toBeInstanceOf(AcquireTimeoutError);
     expect(await a.getChildren('/locks/from')).toEqual([]);
