@@ -186,6 +186,7 @@ const INSTANCES: Record<string, () => unknown> = {
   AddedJob: () => newJobQueue().add('a'),
   Job: takeJob,
   ActiveJob: takeJob,
+  ResumableJob: takeJob,
   HeldJob: takeJob,
   CertificateAuthority: () => testing.createCertificateAuthority(),
   TestingServer: () => testing.TestingServer.start(),

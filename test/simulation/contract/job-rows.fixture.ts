@@ -188,7 +188,7 @@ export const JOB_ROWS: readonly Row[] = [
       applied: count('done'),
     },
     'ResumableJob.update': {
-      kind: settlement,
+      kind: { ...settlement, bareNumber: 'INVALID_ARGUMENT' },
       outlastsAbort: true,
       isThin: true,
       call: ({ job }, options) => job.update('updated', options),

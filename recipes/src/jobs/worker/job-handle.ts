@@ -1,5 +1,5 @@
 /** The object that a program gets for a job. Programs may take it apart or spread it, so all its members are its own. */
-import type { CallLimit } from '../../call/limited-call.ts';
+import { type CallLimit, checkLimit } from '../../call/limited-call.ts';
 import { RUNNING_JOB_MEMBERS } from '../../habits/bullmq.ts';
 import { addAnswers } from '../../habits/missing-members.ts';
 import type { ActiveJob, HeldJob, Job, ResumableJob } from './job.ts';
@@ -52,11 +52,12 @@ export class JobHandle<T, Result> implements HeldJob<T, Result>, ResumableJob<T>
   readonly write: Job<T>['write'] = (ops) => this.#of.write(ops);
   readonly progress: ActiveJob<T>['progress'] = (value) => this.#of.progress(value);
   readonly snooze: ActiveJob<T>['snooze'] = (pauseMs) => this.#of.snooze(pauseMs);
-  readonly update: ResumableJob<T>['update'] = (data, options) => {
+  readonly update: ResumableJob<T>['update'] = async (data, options = {}) => {
+    checkLimit('update(data, options)', options);
     const updated = this.#of.update(data).then(() => {
       this.data = data;
     });
-    return this.#of.limit('update', options, updated);
+    await this.#of.limit('update', options, updated);
   };
   readonly complete = (result: Result, options?: CallLimit) =>
     this.#of.limit('complete', options, this.#of.complete(result));

@@ -43,6 +43,11 @@ const TO_CONNECT = 'the client never gives up connecting';
 const AT_EACH_SESSION = 'it loses the session, and the next session needs it again';
 
 export const FUNCTION_PLACES: Place[] = [
+  inCall('the where of a search for jobs', ['JobFilter.where'], async (client, code) => {
+    const jobs = jobsOf(client);
+    await jobs.add('data');
+    await jobs.getJobs('waiting', { where: before(code, () => true), limit: 1 });
+  }),
   inBackground("a cache's serializer", ['Serializer.deserialize'], ['CuratorCache', PATH], {
     start: (client, code) => new recipes.CuratorCache(client, PATH, { serializer: reading(code) }).start(),
   }),
