@@ -33,7 +33,7 @@ describe.each(Object.entries(STARTS))('the removal of %s', (kind, start) => {
     await client.create('/app');
     await (await start(client)).close();
     // The servers delete this container after a while.
-    if (kind === 'schedule') await client.delete(PATH).catch(() => undefined);
+    if (kind === 'schedule') await client.delete(PATH).catch(({ code }) => expect(code).toBe('NO_NODE'));
     const page = await openPage(`${url}#/recipe?path=${PATH}`);
     const [main, dialog] = [page.locator('main'), page.locator('dialog')];
     await shows(main, 'No instance is up');

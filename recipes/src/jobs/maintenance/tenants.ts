@@ -1,8 +1,8 @@
 /**
  * Where keys are tenants, a job that is not due holds nothing. It steps aside: its ticket loses the key, and its record keeps
- * it. When it is due, it joins the line. So does the take, for one that was promoted (`worker/limits/key-turn.ts`).
+ * it. It joins the line when its delay ends, or at its take if it was promoted (`worker/limits/key-turn.ts`).
  *
- * An add and the end of a run do that themselves. The task here is for the other jobs: those of earlier versions and of former
+ * A job steps aside in its add, or at the end of its run. The task here is for the others: those of earlier versions and of former
  * limits, and the replacements of running jobs. The workers that follow the delayed jobs see one once it holds the key.
  */
 
