@@ -16,7 +16,7 @@ const installed = join(inject('folder'), 'node_modules/curator-ts');
 
 it('every link of the installed manual works', async () => {
   const pages = (await readdir(installed, { recursive: true })).filter((file) => file.endsWith('.md'));
-  expect(pages).toEqual(expect.arrayContaining(['README.md', 'docs/README.md', 'docs/reference/api/README.md']));
+  expect(pages).toEqual(expect.arrayContaining(['README.md', 'docs/README.md', 'docs/reference/api.md']));
   expect(brokenLinks(installed, pages)).toEqual([]);
 });
 

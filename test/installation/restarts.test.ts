@@ -1,4 +1,4 @@
-/** A service with three queues and a leader, restarted by real tools with the settings of `docs/guides/restarts.md`. */
+/** A service with three queues and a leader, restarted by real tools with the settings of `docs/guides/shutdown.md`. */
 import { appendFileSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -16,7 +16,7 @@ const installed = createRequire(join(folder, 'package.json'));
 const { connect, JobQueue }: typeof Client & typeof Recipes = installed('curator-ts');
 const { TestingServer }: typeof Testing = installed('curator-ts/testing');
 
-const page = readFileSync(join(root, 'docs/guides/restarts.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/guides/shutdown.md'), 'utf8');
 const ROWS = [...page.matchAll(/^\|.*\| `(.+?)` +\| `([\d_]+)` +\| yes +\|$/gm)].map(([, command, timeoutMs]) => ({
   command,
   timeoutMs,

@@ -366,6 +366,24 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
     },
   ],
 
+  tracing: [
+    {
+      shows: "gives a request's trace to its job in another process",
+      async run({ start }) {
+        const [port] = await freePorts(1);
+        const [worker, web] = [start(), start(String(port))];
+        await web.program.prints('listening');
+        for (const _ of [1, 2]) expect((await fetch(`http://127.0.0.1:${port}`, { method: 'POST' })).status).toBe(202);
+        await worker.program.prints(/job in trace.*job in trace/s);
+        await Promise.all([worker.terminate(), web.terminate()]);
+        const traces = found(web.program, /request in trace (\w{32})/g);
+        expect(new Set(traces).size).toBe(2);
+        expect(found(worker.program, /job in trace (\w+)/g).sort()).toEqual(traces.sort());
+        expect(worker.program.stdout).toContain("name: 'process /jobs/mail'");
+      },
+    },
+  ],
+
   counters: [
     {
       shows: 'gives each of several runs another number',
@@ -464,6 +482,7 @@ const TESTED_ELSEWHERE = {
   'in-a-service': ['app.mts'],
   monitoring: ['monitored.mts'],
   nestjs: ['nest-app.mts'],
+  nextjs: ['next.config.ts', 'lib/zookeeper.ts', 'app/mail/route.ts', 'instrumentation.ts', 'lib/start.ts'],
   simulate: ['billing.test.mts'],
   testing: ['leader.test.mts'],
 };

@@ -1,7 +1,8 @@
 // @module-tag long
 /**
- * Every code block of the pages for those who port a program runs, each on a server of its own. It prints what the comment `// → …`
- * behind a `console.log` says. Names that a block neither declares nor imports come from the packages, apart from `client`.
+ * Every code block of the pages for those who port a program runs, each on a server of its own. So does that of the concepts.
+ * It prints what the comment `// → …` behind a `console.log` says. Names that a block neither declares nor imports come from the
+ * packages, apart from `client`.
  */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -34,7 +35,9 @@ function toModule(code: string): string {
 
 const promised = (code: string): string[] => [...code.matchAll(/\/\/ → (.*)/g)].map(([, text = '']) => text);
 
-const PAGES = ['from-bullmq', 'from-curator', 'from-node-clients'].map((name) => `docs/migrate/${name}.md`);
+const PAGES = ['migrate/from-bullmq', 'migrate/from-curator', 'migrate/from-node-clients', 'start/concepts'].map(
+  (name) => `docs/${name}.md`,
+);
 
 describe.each(PAGES)('%s', async (page) => {
   const blocks = blocksOf(await readFile(new URL(`../../../${page}`, import.meta.url), 'utf8'));

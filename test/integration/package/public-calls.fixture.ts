@@ -1,6 +1,6 @@
 /** Reads the published types, and lists every function, constructor and method that takes an object with options. */
 import { fileURLToPath } from 'node:url';
-import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
+import ts from 'typescript';
 
 export interface PublicCall {
   /** The exported name. */

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import ts from 'typescript';
 import { expect, it } from 'vitest';
-import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
 
 const dist = fileURLToPath(new URL('../../../dist/', import.meta.url));
 const ENTRIES = Object.values(JSON.parse(readFileSync(`${dist}../package.json`, 'utf8')).exports).flatMap((entry) =>

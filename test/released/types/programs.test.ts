@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import ts from 'typescript';
 import { describe, expect, inject, it } from 'vitest';
-import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
 import { PROGRAMS } from './programs.ts';
 import { options } from './published-types.ts';
 

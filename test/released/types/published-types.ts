@@ -1,7 +1,7 @@
 /** The types of all entry points, as two versions of the packages publish them. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
+import ts from 'typescript';
 import { entriesOf } from '../installed-packages.ts';
 import { type Break, TypeComparison } from './type-comparison.ts';
 

@@ -6,7 +6,7 @@
  * taken are given, and so on. Assignability alone can't tell: to it, a class with one more method is another argument, and an
  * option that nobody reads any more is none.
  */
-import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
+import ts from 'typescript';
 
 export interface Break {
   /** The type as users know it, and the way from there to what has changed. */

@@ -3,7 +3,7 @@
  * Observable. It reads the types that `npm run build` made, and follows results, properties and callbacks from the entry
  * points. So it also finds the methods of handles and builders that no entry point exports.
  */
-import ts from '../../../docs/api/node_modules/typescript/lib/typescript.js';
+import ts from 'typescript';
 import { isHidden, nameOf, readPublishedTypes } from '../../support/published-types.fixture.ts';
 
 const LATER = /^(Promise|AsyncIterable|AsyncIterableIterator|AsyncGenerator|Observable)$/;

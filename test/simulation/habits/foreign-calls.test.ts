@@ -1,12 +1,12 @@
 /** The calls of BullMQ, redlock and node-cron, as a program in JavaScript makes them. It walks the tables of `habits/`. */
 import { deepStrictEqual } from 'node:assert';
-import { readdirSync, readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import * as recipes from 'zookeeper-recipes-ts';
 import * as bullmq from '../../../recipes/src/habits/bullmq.ts';
 import * as cron from '../../../recipes/src/habits/cron.ts';
 import * as redlock from '../../../recipes/src/habits/redlock.ts';
+import { readPublishedTypes } from '../../support/published-types.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { noteWarnings } from './warnings.fixture.ts';
 
@@ -104,10 +104,9 @@ describe('the tables', () => {
     expect(Object.keys({ ...CALLS, ...OBJECTS }).sort()).toEqual(Object.keys(TABLES).sort());
   });
 
-  it('advise only calls and options that the API reference has', () => {
-    const folder = new URL('../../../docs/reference/api/', import.meta.url);
-    const pages = readdirSync(folder, { recursive: true }).filter((page) => page.endsWith('.md'));
-    const known = new Set(pages.flatMap((page) => readFileSync(new URL(page, folder), 'utf8').match(/\w+/g)));
+  it('advise only calls and options that the published types have', () => {
+    const { exported, namesIn } = readPublishedTypes(['recipes/dist/opentelemetry']);
+    const known = namesIn(exported);
     const texts = Object.values(TABLES).flatMap(({ advice, usage = '' }) => [usage, ...advice.values()]);
     const named = new Set(texts.join(' ').match(/\b[a-z]+[A-Z]\w*|\w+(?=\()|(?<=\w\.)\w+/g));
     expect(named.size).toBeGreaterThan(50);

@@ -2,8 +2,8 @@
 export const blocksOf = (language: string, text: string): string[] =>
   [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)].filter(([, name]) => name === language).map(([, , code = '']) => code);
 
-/** The file that a block names in its first line. Such a block is a whole program. */
-export const fileOf = (code: string): string | undefined => /^\/\/ (\S+\.mts)\n/.exec(code)?.[1];
+/** The file that a block names in its first line. Such a block is a whole program, or a file of one. */
+export const fileOf = (code: string): string | undefined => /^\/\/ (\S+\.m?ts)\n/.exec(code)?.[1];
 
 /** The programs of a page, by the names of their files. */
 export const programsOf = (text: string): Record<string, string> =>

@@ -6,7 +6,7 @@ import { blocksOf } from './blocks.fixture.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
-/** The pages of these folders, without those of folders below them, such as the generated reference. */
+/** The pages of these folders, without those of folders below them. */
 export const pagesIn = (...folders: string[]): string[] =>
   folders.flatMap((folder) =>
     readdirSync(join(root, folder))
@@ -24,3 +24,20 @@ export const USER_PAGES = [
 export const { compilerOptions: TUTORIAL_OPTIONS }: { compilerOptions: object } = JSON.parse(
   blocksOf('json', readFileSync(join(root, 'docs/start/tutorial.md'), 'utf8')).join(''),
 );
+
+export const proseOf = (page: string): string => readFileSync(join(root, page), 'utf8').replace(/^```.*?^```/gms, '');
+
+/** The rows of each table, its heading first. */
+export const tablesOf = (text: string): string[][][] =>
+  (text.match(/(^\|.*\n)+/gm) ?? []).map((table) =>
+    table
+      .trim()
+      .split('\n')
+      .filter((_, index) => index !== 1)
+      .map((row) =>
+        row
+          .split(/(?<!\\)\|/)
+          .slice(1, -1)
+          .map((cell) => cell.trim()),
+      ),
+  );

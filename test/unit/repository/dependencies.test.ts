@@ -47,8 +47,8 @@ describe.each([...new Map(asked)])('%s', (name, range) => {
   });
 });
 
-it('the lock file has no package of Nest, which an install from git would fetch', () => {
+it('the lock file has no package of Nest or of the site, which an install from git would fetch', () => {
   const paths = Object.keys(JSON.parse(read('package-lock.json')).packages);
   expect(paths).toContain('node_modules/rolldown');
-  expect(paths.filter((path) => path.includes('@nestjs/'))).toEqual([]);
+  expect(paths.filter((path) => /@nestjs\/|typedoc|vitepress|mermaid/.test(path))).toEqual([]);
 });

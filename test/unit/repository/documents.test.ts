@@ -19,9 +19,7 @@ it('the README, the manual and the examples import no package of ours but curato
   const files = ['README.md'];
   for (const folder of ['docs', 'examples']) {
     const names = await readdir(join(root, folder), { recursive: true });
-    files.push(
-      ...names.filter((name) => /^(?!api|dist|demo).*\.(md|ts)$/.test(name)).map((name) => `${folder}/${name}`),
-    );
+    files.push(...names.filter((name) => /^(?!dist|demo).*\.(md|ts)$/.test(name)).map((name) => `${folder}/${name}`));
   }
   expect(files).toContain('examples/locks.ts');
   for (const file of files)

@@ -2,7 +2,7 @@
  * Lists where client and recipes take a program's code. It reads the types that `npm run build` made, and follows them
  * from the entry points. A function in a parameter is the program's, and what that function receives is ours again.
  */
-import ts from '../../../../docs/api/node_modules/typescript/lib/typescript.js';
+import ts from 'typescript';
 import { isHidden, nameOf, readPublishedTypes } from '../../../support/published-types.fixture.ts';
 
 /** @returns names such as `Interface.member`, `Class.method(parameter)` and `Class.on(event)` */
