@@ -31,7 +31,9 @@ END
 const call = (code) =>
   machines.type(`${program('call', `${code}; await client.close();`)} node ensemble/application/call.mjs`);
 
+/** The queue would make its producers' folder as a container, which the servers may remove between two dumps. */
 const FILL = `const { CREATOR_ALL_ACL, JobQueue } = await import('curator-ts');
+  await client.create('/shop/jobs-producers', { parents: true });
   for (let n = 0; n < 50; n++) await new JobQueue(client, '/shop/jobs').add({ n });
   await client.create('/shop/large', { data: 'ü'.repeat(400_000), acl: CREATOR_ALL_ACL })`;
 const DUMP = `const dump = async (path) => {
