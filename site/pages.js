@@ -34,7 +34,7 @@ export async function writePages() {
     if (file === ENTRY_POINTS) text = linkNames(text);
     write(`${PAGES}/public/${page}`, text);
     // The start page has the README's title and first paragraph in its own layout.
-    if (file === 'README.md') text = `${read('site/start-page.md')}\n${text.slice(text.indexOf('## '))}`;
+    if (file === 'README.md') text = `---\n${read('site/start-page.yml')}---\n\n${text.slice(text.indexOf('## '))}`;
     write(`${PAGES}/${page}`, await drawDiagrams(text));
   }
   write(`${PAGES}/public/llms.txt`, toLlmsText());

@@ -1,4 +1,3 @@
----
 layout: home
 hero:
   name: curator-ts
@@ -20,4 +19,3 @@ features:
   - title: Watch streams
     details: RxJS streams give the value now, and follow it through every outage.
     link: /guides/watching
----
