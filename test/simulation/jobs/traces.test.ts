@@ -182,3 +182,17 @@ describe('traced data', () => {
     expect(run.textAt('/a')).toBe('{"old":3,"new":2}');
   });
 });
+
+it('setSchedule stores new trace headers, and changes nothing for the same ones', async () => {
+  const run = await connected();
+  let headers = TRACE;
+  const jobs = new JobQueue(run.client, '/jobs', { serializer: withTrace(json(), () => headers) });
+  const set = () => run.perform(() => jobs.setSchedule('often', { everyMs: 10_000 }, 'a'));
+  expect([await set(), await set()]).toEqual([true, false]);
+  headers = { traceparent: '00-2' };
+  expect(await set()).toBe(true);
+  const traces: unknown[] = [];
+  jobs.work(({ trace }) => void traces.push(trace));
+  await run.runFor(25_000);
+  expect(traces.slice(0, 2)).toEqual([headers, headers]);
+});
