@@ -91,6 +91,7 @@ const rows: readonly Row[] = [
     ],
   },
   {
+    // Guards against CURATOR-525: LOST is handled after the reconnect, and listeners miss it.
     situation: 'the same session comes back after LOST',
     steps: [
       [first, 'CONNECTED'],

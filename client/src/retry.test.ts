@@ -75,6 +75,7 @@ describe('ExponentialBackoffRetry', () => {
     expect(delays(new ExponentialBackoffRetry(1000, 4, 5000), 4)).toEqual([1000, 3000, 5000, 5000]);
   });
 
+  // Guards against CURATOR-262: the pauses of a retry policy overflow.
   it('does not overflow: the last of 29 retries pauses no longer than 2^31−1 ms', () => {
     const granted = delays(new ExponentialBackoffRetry(1000, 100), 30, 0.999);
     expect(granted[28]).toBe(2 ** 31 - 1);

@@ -211,6 +211,7 @@ describe('a session', () => {
     expect([...database.sessions]).toEqual([]);
   });
 
+  // Guards against ZOOKEEPER-3145: a replay deletes other ephemerals than the session's end did.
   it('takes the listed ephemerals along, and tells of each', () => {
     const { tree, apply } = databaseAfter(
       create('/e', { ephemeral: true }),

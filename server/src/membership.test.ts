@@ -103,6 +103,7 @@ describe('when an Apache leader leaves', () => {
     expect(handOver(1)).toEqual([{ kind: 'saveEpoch', which: 'accepted', epoch: 2 }]);
   });
 
+  // Guards against ZOOKEEPER-2746: a designated leader waits for followers that hold an election.
   it('the designated leader gives way to an election if a voter asks for one', () => {
     const { step, handOver } = follower();
     handOver(1);

@@ -150,6 +150,7 @@ describe('a server that no leader can do anything with', () => {
   });
 });
 
+// Guards against ZOOKEEPER-4712, 4541, 4502: a new role starts while disk operations of the previous role are running.
 it.each(['epoch', 'log'])('votes only after its former role has finished writing the %s', (what) => {
   const peer = looking(ONE, { acceptedEpoch: what === 'log' ? 1 : 0 });
   const toLeader = dial(peer, 10);

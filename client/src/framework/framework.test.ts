@@ -574,6 +574,7 @@ describe('the retry loop', () => {
     expect(sessions).toEqual([1n, 2n]);
   });
 
+  // Guards against CURATOR-559: nested retry loops multiply.
   it('does not multiply with a loop around it', async () => {
     const server = new FakeServer();
     const { client } = await started(server, { retry: new RetryNTimes(2, 100) });

@@ -312,6 +312,7 @@ describe('create with protection', () => {
     expect(requestsOf(server, 'getChildren2')).toHaveLength(1);
   });
 
+  // Guards against CURATOR-45, 79: a create that succeeded unseen, or was interrupted, leaves a lock.
   it('does so when the call is aborted while it waits for the answer (CURATOR-79)', async () => {
     const { server, client } = await started();
     server.make('/p');

@@ -143,6 +143,7 @@ describe('guaranteed delete', () => {
     expect(server.received.at(-1)).toBe('delete /a');
   });
 
+  // Guards against CURATOR-42: a guaranteed delete is tried for ever after a refusal.
   it('keeps the version: what others have written since is not deleted, and an error event tells', async () => {
     const { server, client, errors } = await started('/a');
     server.fate = ({ operation }) => (operation === 'delete' ? 'lose request' : undefined);

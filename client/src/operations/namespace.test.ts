@@ -23,6 +23,7 @@ describe('Namespace', () => {
     expect(namespace.toUser(server)).toBe(user);
   });
 
+  // Guards against CURATOR-236: a path that begins like the namespace is taken for one in it.
   it.each(['/foobar', '/foobar/x', '/fo', '/', ''])('foo does not strip %s, which is outside', (path) => {
     expect(new Namespace('foo').toUser(path)).toBe(path);
   });

@@ -101,6 +101,7 @@ const kinds = [
 describe.each(kinds)('a tree on %s', (_, persistentWatches) => {
   const unsure = persistentWatches ? '' : ' (gap)';
 
+  // Guards against CURATOR-476: a cache does not initialize if a child vanishes meanwhile.
   it('of which a part is selected is read, watched and told no further', async () => {
     const selector = {
       acceptChild: (path: string) => path !== '/x',

@@ -257,6 +257,7 @@ describe('CuratorCache', () => {
     await cache.close();
   });
 
+  // Guards against CURATOR-332, 491, 141, 121: a cache works on after it was closed.
   it('closed, it forgets, tells nothing more and ends its stream (CURATOR-332, 491)', async () => {
     const { cache, events, stream } = await synchronized([znode('/a')]);
     const closing = cache.close();

@@ -136,6 +136,7 @@ describe('PersistentWatcher', () => {
     await watcher.close();
   });
 
+  // Guards against CURATOR-1292: a watcher leaves a watch behind.
   it('closed, it tells nothing more, removes its watch, and does nothing any more (CURATOR-729)', async () => {
     const { client, watcher, events, asked, watchers } = watched();
     watcher.start();

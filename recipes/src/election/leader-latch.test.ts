@@ -48,6 +48,7 @@ describe('LeaderLatch', () => {
     expect(await latches[2]?.getLeader()).toEqual({ id: 'a', isLeader: true });
   });
 
+  // Guards against CURATOR-358: getLeader throws when the leader vanishes while it is read.
   it('leaves out participants that vanish while they are read', async () => {
     const servers = new FakeServers();
     const a = latchOf(servers.newClient().start(), { id: 'a' });
@@ -203,6 +204,7 @@ describe('LeaderLatch', () => {
     });
   });
 
+  // Guards against CURATOR-436: getLeader throws on a path that isn't there.
   it('has no leader and no participants on a path that does not exist', async () => {
     const { client, latch } = latchOf(new FakeServers().newClient().start());
     client.onRequest = () => {
@@ -222,6 +224,7 @@ describe('LeaderLatch', () => {
     expect(events).toEqual(['leader']);
   });
 
+  // Guards against CURATOR-644, 645, 504: every reconnect makes a new znode, for ever.
   it('stops leading when the connection is suspended, and leads again with the same znode when it is back', async () => {
     const servers = new FakeServers();
     const { client, latch, events } = latchOf(servers.newClient().start());
@@ -367,6 +370,7 @@ describe('LeaderLatch', () => {
     expect(events).toEqual(['leader', 'error TypeError']);
   });
 
+  // Guards against CURATOR-18: a latch that is closed during its create leaves a znode that becomes the leader.
   it('closed while its znode is being created, it leaves none behind and never leads', async () => {
     const servers = new FakeServers();
     const { client, latch, events } = latchOf(servers.newClient().start());
@@ -474,6 +478,7 @@ describe('LeaderLatch', () => {
     await latch.close();
   });
 
+  // Guards against CURATOR-365: refusals in leader recipes are swallowed.
   it('tells what the server refuses, to listeners and waiters, and tries again', async () => {
     const { client, latch, events } = latchOf(new FakeServers().newClient().start());
     client.onRequest = (operation) => {

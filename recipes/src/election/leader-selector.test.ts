@@ -50,6 +50,7 @@ describe('LeaderSelector', () => {
     expect(b.leaderships[0]?.token).toBeGreaterThan(a.leaderships[0]?.token ?? 0n);
   });
 
+  // Guards against CURATOR-518, 671: requeue after an interrupt is lost, or refused.
   it('leads once, unless it is told to requeue', async () => {
     const { selector, leaderships, finish } = selectorOf(oneClient());
     selector.start();
@@ -101,6 +102,7 @@ describe('LeaderSelector', () => {
     expect(leaderships).toHaveLength(2);
   });
 
+  // Guards against CURATOR-205, 62: an interrupted selector keeps its znode.
   it('holds its znode until takeLeadership has returned, also when it is interrupted', async () => {
     const servers = new FakeServers();
     const client = servers.newClient().start();
@@ -245,6 +247,7 @@ describe('LeaderSelector', () => {
     expect(errors).toEqual([]);
   });
 
+  // Guards against CURATOR-336: a documented callback is never called.
   it('hands the states of the client on, and survives a listener that throws', async () => {
     const client = oneClient();
     const states: string[] = [];

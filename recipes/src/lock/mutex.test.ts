@@ -260,6 +260,7 @@ describe('using', () => {
     expect((await late)?.token).toBeGreaterThan(first);
   });
 
+  // Guards against CURATOR-206, 465: the holder is not notified when it loses the lock.
   it('an acquire in it is refused at once after the lock was lost, for it would wait for itself', async () => {
     const { client, mutex } = newMutex();
     await mutex.using(async (held) => {

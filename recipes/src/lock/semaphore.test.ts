@@ -137,6 +137,7 @@ describe('InterProcessSemaphoreV2', () => {
       await expect(newSemaphore().semaphore.acquireMany(quantity)).rejects.toBeInstanceOf(InvalidArgumentError);
     });
 
+    // Guards against CURATOR-462, 335: a failed semaphore acquire leaves its leases behind.
     it('that can not all be made leave none behind (CURATOR-462)', async () => {
       const { servers, client, semaphore } = newSemaphore(new FakeServers(), 3);
       let creates = 0;

@@ -106,6 +106,7 @@ describe('Contender', () => {
     expect(servers.childWatches).toEqual([]);
   });
 
+  // Guards against CURATOR-307, 211: not being in the list counts as index −1.
   it('a list that does not show its znode says nothing: it is asked for again', async () => {
     const servers = new FakeServers();
     const one = contend(servers.newClient().start());
@@ -635,6 +636,7 @@ describe('Contender', () => {
     expect([...servers.znodes.values()].map(({ stat }) => stat.ephemeralOwner)).toEqual([one.client.sessionId]);
   });
 
+  // Guards against CURATOR-724: a latch is dead when its path has vanished.
   it('joins again when the path has vanished', async () => {
     const servers = new FakeServers();
     const [first, second] = await line(servers, 2);

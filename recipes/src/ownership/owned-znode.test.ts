@@ -24,6 +24,7 @@ describe('OwnedZnode', () => {
     expect(ownership?.sessionId).toBe(client.sessionId);
   });
 
+  // Guards against CURATOR-696, 620, 653: there are two leaders, because a znode of the previous session is accepted.
   it('grants nothing on a znode that an earlier session left behind', async () => {
     const { servers, client, path, znode } = await owned();
     client.lose();
@@ -64,6 +65,7 @@ describe('OwnedZnode', () => {
     expect(ownership?.signal.reason).toMatchObject({ reason: 'UNVERIFIED' });
   });
 
+  // Guards against CURATOR-678: a release that can't reach the server is forgotten, and its znode granted again.
   it('grants nothing, without a look, in another session or after it was given up (CURATOR-604)', async () => {
     const given = await owned();
     await given.znode.delete();

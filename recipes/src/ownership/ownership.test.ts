@@ -107,6 +107,7 @@ describe('Ownership', () => {
     expect(ownership.isHeld()).toBe(false);
   });
 
+  // Guards against CURATOR-460: LOST comes later than the server's expiry.
   it('rides out SUSPENDED under the session policy, until the lease ends', async () => {
     const client = connectedClient();
     client.errorPolicy = 'session';

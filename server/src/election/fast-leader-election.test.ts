@@ -228,6 +228,7 @@ describe('a server that comes to an ensemble with a leader', () => {
     for (const from of [2, 4, 5]) expect(hear(from, decided('FOLLOWING'))).toEqual([]);
   });
 
+  // Guards against ZOOKEEPER-1818, 3537: votes of servers that have already decided are compared by zxid.
   it('takes votes with other zxids and rounds as the same decision (ZOOKEEPER-1818)', () => {
     const { hear } = looking();
     hear(2, decided('FOLLOWING', { zxid: toZxid(1n), round: 3 }));

@@ -50,6 +50,7 @@ describe('forwarding', () => {
     expect(forwarding.pendingBytes).toBe(0);
   });
 
+  // Guards against ZOOKEEPER-1863: a transaction is matched by its session only.
   it('takes no answer from a write with the same xid on the leader, another learner, or an earlier role', () => {
     const own = new Cxids(1, 0);
     const others = [1, ...setUp(new Cxids(2, 0)).forward(requestOf(1)), ...setUp(own).forward(requestOf(1))];

@@ -370,6 +370,7 @@ describe('a learner on its machine', () => {
     expect(stage.failures).toEqual([new Error('the disk refuses')]);
   });
 
+  // Guards against ZOOKEEPER-3642: a partly received snapshot is accepted.
   it('keeps its history when a snapshot breaks off in the middle, and votes with that', () => {
     const { stage, leader, votes } = accepted();
     leader.receive(Buffer.concat([wire({ kind: 'snap', zxid: toZxid(9n) }), Buffer.from('00000000', 'hex')]));

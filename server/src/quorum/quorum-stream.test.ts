@@ -156,6 +156,7 @@ describe('the end of the stream', () => {
     expect(heard.messages).toEqual([]);
   });
 
+  // Guards against ZOOKEEPER-2201, 3575: a learner that does not read fills its leader's memory.
   it('comes at once for one who leaves 256 MiB unread, and drops them', () => {
     const { stream, network, heard } = streamWith('learner');
     network.queuedBytes = 256 * MIB;

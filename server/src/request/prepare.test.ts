@@ -142,6 +142,7 @@ describe('a write becomes a transaction', () => {
     });
   });
 
+  // Guards against ZOOKEEPER-2623: a check outside of a multi becomes a transaction of its own.
   it("that is an error for a server's own operations, when a client asks, and for a check outside of a multi", () => {
     for (const type of [OpCode.createSession, OpCode.deleteContainer, OpCode.check]) {
       expect(proposeRaw(type, Buffer.alloc(8), session, origin)).toEqual(refused(ErrorCode.UNIMPLEMENTED));

@@ -210,6 +210,7 @@ describe("a leader's snapshot that replaces a history", () => {
     ['txnlog-synced', new Uint8Array(1024)],
   ] as const;
 
+  // Guards against ZOOKEEPER-2832: logs from before a snapshot of the leader are left beside it.
   it('leaves nothing of it', () => {
     const folder = new Folder([...former, ['unfinished-snapshot.3', Buffer.from('half')]]);
     expect(replace(folder)).toBeNull();

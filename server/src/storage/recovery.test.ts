@@ -165,6 +165,8 @@ describe('recover', () => {
     expect(contentsOf(database)).toEqual(contentsOf(story.database));
   });
 
+  // Guards against ZOOKEEPER-2325: snapshots that cannot be used are taken for an empty folder.
+  // Guards against ZOOKEEPER-3056: logs are accepted without their snapshot.
   test('refuses to take unreadable snapshots for an empty folder', () => {
     const story = new Story().create('/a', '/b').snapshot().create('/c').log(3, 3);
     const [snapshot, log] = story.files as [Files[number], Files[number]];

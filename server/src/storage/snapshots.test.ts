@@ -34,6 +34,7 @@ describe('what is obsolete', () => {
     expect(obsolete([])).toEqual({ snapshots: [], logs: [] });
   });
 
+  // Guards against ZOOKEEPER-2325, 3231, 3644: a purge counts invalid snapshots.
   test('is decided by snapshots that look whole: broken ones do not count, and go when they are old', () => {
     const broken: [string, Uint8Array][] = ['snapshot.5', 'snapshot.50', 'snapshot.60'].map((name) => [
       name,
@@ -143,6 +144,7 @@ describe('Snapshots', () => {
     expect(lines).toHaveLength(2);
   });
 
+  // Guards against ZOOKEEPER-3082: a snapshot counts although writing it failed.
   test('that fail are told of, and the next one is tried', () => {
     let full = true;
     const { snapshots, completeAll, disk, lines } = makeSnapshots({

@@ -175,6 +175,7 @@ describe('TxnLog', () => {
     expect(operations.at(-1)).toBe('sync log.1');
   });
 
+  // Guards against ZOOKEEPER-4537: records appended during a sync wait for the next write.
   test('collects what is appended during a sync into one next batch, which starts by itself', () => {
     const { log, append, operations, completeAll, complete, synced, zxidsIn } = makeLog();
     append(1);
@@ -236,6 +237,7 @@ describe('TxnLog', () => {
     expect(synced).toEqual([2n, 3n, 5n]);
   });
 
+  // Guards against ZOOKEEPER-1489: old content of a log file remains after its new end.
   test('empties a file of that name that is in the way', () => {
     const { log, append, completeAll, zxidsIn, disk } = makeLog({ files: [['log.1', new Uint8Array(500).fill(7)]] });
     append(1);

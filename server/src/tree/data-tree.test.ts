@@ -106,6 +106,8 @@ describe('create', () => {
     expect(tree.nodeCount).toBe(5);
   });
 
+  // Guards against ZOOKEEPER-3249: a replay lowers the counter of a parent.
+  // Guards against ZOOKEEPER-3306: a replayed create does not replace the ACL of an existing znode.
   it('of what exists keeps the znode but takes the ACL, and never lowers the parent’s cversion and pzxid', () => {
     const tree = new DataTree();
     create(tree, '/p');

@@ -64,6 +64,7 @@ describe('a child watch', () => {
 });
 
 describe('a delete', () => {
+  // Guards against ZOOKEEPER-4466, 4475: one kind of watch replaces another.
   it('is told once to a watcher of both data and children, and takes both watches', () => {
     const table = new WatchTable<string>();
     table.addChild('/a', 'w');

@@ -104,6 +104,7 @@ describe('a history', () => {
     expect(history.lastLogged).toBe(zxid(1, 3));
   });
 
+  // Guards against ZOOKEEPER-3526: truncated transactions are still offered to learners.
   it('that was cut or replaced offers nothing of what is gone', () => {
     const history = delivered();
     history.truncate(zxid(1, 6));

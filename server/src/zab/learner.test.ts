@@ -127,6 +127,7 @@ describe('a learner that is told the epoch', () => {
 });
 
 describe('a learner that is brought to the history of its leader', () => {
+  // Guards against ZOOKEEPER-4685: a proposal is acknowledged before NEWLEADER.
   it('logs what is proposed, and neither acknowledges nor delivers it before NEWLEADER and UPTODATE', () => {
     const { hear, synced } = synchronizing();
     expect(hear({ kind: 'proposal', batch: batch(1, 6) })).toEqual([{ kind: 'append', batch: batch(1, 6) }]);

@@ -159,6 +159,7 @@ describe('a queue', () => {
       expect(await drain(consumer, 1)).toEqual(['after']);
     });
 
+    // Guards against CURATOR-623: a queue misses new items after a long outage.
     it(`hears of what is put after its session has expired, ${delivery}`, async () => {
       const client = await newClient();
       const consumer = consumerOf(newQueue(client), { delivery });
@@ -475,6 +476,7 @@ describe('delivery at-least-once', () => {
     expect((await third).value).toBe('c');
   });
 
+  // Guards against CURATOR-56, 224: the name of a requeued item grows.
   it('puts a message at the end of the queue when it is requeued, under a name that does not grow (CURATOR-56)', async () => {
     const client = await newClient();
     const queue = newQueue(client);

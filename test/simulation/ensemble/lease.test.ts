@@ -30,6 +30,7 @@ function profile(name: string, { seeds, covers, forbids, ...options }: LeaseProf
   it(name, seeded(seeds), () => runLives({ name, file: 'test/simulation/ensemble/lease.test.ts', seeds, covers, run }));
 }
 
+// Guards against ZOOKEEPER-1675, 2136: a replaced leader answers sync.
 describe('leases', () => {
   profile('allow no second holder and no stale read after sync', {
     seeds: 50,

@@ -226,6 +226,8 @@ it('the files have the formats of Apache ZooKeeper, and the znode shows the chan
   expect(stage.log).toContain("some new voters don't follow yet: server 10 is not connected");
 });
 
+// Guards against ZOOKEEPER-3829, 3814, 3830, 3842: lists get versions without reconfigEnabled.
+// Guards against ZOOKEEPER-2819: a snapshot brings the leader's static list.
 it('without reconfigEnabled, no file is written and each server keeps its own list', async () => {
   const stage = await new Stage(['reconfigEnabled=false', 'commitLogCount=1', 'snapshotSizeFactor=-1']).begin();
   for (let i = 0; i < 4; i++)
@@ -239,6 +241,7 @@ it('without reconfigEnabled, no file is written and each server keeps its own li
   expect([...stage.folder(3).durableNames()]).toEqual(['zoo.cfg']);
 });
 
+// Guards against ZOOKEEPER-1840, 2164: a wildcard address is passed to other servers.
 it('a static list with a wildcard host stays with its server', async () => {
   const stage = new Stage();
   for (const id of [1, 2])
@@ -251,6 +254,7 @@ it('a static list with a wildcard host stays with its server', async () => {
   await stage.write(1);
 });
 
+// Guards against ZOOKEEPER-2847, 3540, 2366: an unchanged client port is opened again.
 it('a client port moves with its connections open, and stays if the new one is taken', async () => {
   const stage = await new Stage(['clientPort=2181']).begin();
   await stage.at(1, async (client) => {
