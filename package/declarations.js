@@ -14,7 +14,7 @@ export function copyDeclarations(stems) {
     const toImported = (target) =>
       target.startsWith('.') ? join(dirname(file), target.replace(/\.ts$/, '')) : BY_NAME.get(target);
     const text = read(`${file}.d.ts`)
-      .replace(/^(import '.*;|\/\/# sourceMappingURL=.*)\n?/gm, '')
+      .replace(/^import '.*;\n?/gm, '')
       .replace(/\b(from |import\()(['"])([^'"]+)\2/g, (match, before, quote, target) => {
         const imported = toImported(target);
         if (imported === undefined) return match;

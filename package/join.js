@@ -1,6 +1,5 @@
 /** Joins the compiler's output, because Node loads a few large files much faster than hundreds of small ones. */
 import { existsSync, readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { build } from 'rolldown';
 import { toFile } from './files.js';
 
@@ -10,12 +9,11 @@ const withSourceMaps = {
   load(file) {
     if (!existsSync(`${file}.map`)) return null;
     const map = JSON.parse(readFileSync(`${file}.map`, 'utf8'));
-    map.sourcesContent = map.sources.map((source) => readFileSync(resolve(file, '..', source), 'utf8'));
     return { code: readFileSync(file, 'utf8'), map, moduleSideEffects: true };
   },
 };
 
-/** Takes rolldown's options. By default the maps only name the sources, which the package ships once. */
+/** Takes rolldown's options. */
 export const join = ({ output, plugins = [], ...options }) =>
   build({
     cwd: toFile(''),

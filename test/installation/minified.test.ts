@@ -1,4 +1,5 @@
 /** A program runs after a bundler has shortened its names, and dropped what it takes for unused. */
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
@@ -22,7 +23,8 @@ connect(process.argv[2]).then(async (client) => {
 describe.each([
   ['InterProcessMutex', "new InterProcessMutex(client, '/lock').using((held) => held.token)"],
   ['lockManager', "lockManager(client, '/locks').request('a', (lock) => lock.token)"],
-])('a minified program that only uses %s runs', (name, locking) => {
+  ['lead', "new Promise((resolve) => lead(client, '/leader', ({ token }) => resolve(token)))"],
+])('a minified program that only uses %s has at most 320 KB, and runs', (name, locking) => {
   it.each([
     ['esbuild-esm', 'out.mjs', [...ESBUILD, '--format=esm', '--outfile=out.mjs']],
     ['esbuild-cjs', 'out.cjs', [...ESBUILD, '--format=cjs', '--outfile=out.cjs']],
@@ -30,6 +32,7 @@ describe.each([
   ])('%s', async (title, file, [command = '', ...words]) => {
     const cwd = await write(join(folder, `minified-${name}-${title}`), { 'main.js': toProgram(name, locking) });
     await run(command, words, { cwd });
+    expect(statSync(join(cwd, file)).size).toBeLessThanOrEqual(320_000);
 
     await using server = await TestingServer.start();
     expect(await run(process.execPath, [file, server.connectString], { cwd })).toBe('true,true,true,NoNodeError\n');

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectOnlyWhatRuns, lineThatFails } from '../../support/process/shipped-files.fixture.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -148,20 +149,18 @@ describe('the packages', () => {
     }
   });
 
-  it('hold the sources that their source maps name, and no tests', async () => {
-    for (const name of packages) {
-      const target = join(folder, 'node_modules', `zookeeper-${name}-ts`);
-      const files = (await readdir(target, { recursive: true })).map((file) => file.replaceAll('\\', '/'));
-      expect(files.filter((file) => /\.(test|fixture)\.|tsbuildinfo/.test(file))).toEqual([]);
-      const maps = files.filter((file) => file.endsWith('.js.map'));
-      expect(maps.length).toBeGreaterThan(10);
-      for (const map of maps) {
-        const { sources, sourcesContent = [] } = JSON.parse(await readFile(join(target, map), 'utf8'));
-        for (const source of sources.filter((_, at) => !sourcesContent[at]))
-          expect(files).toContain(join(map, '..', source));
-      }
-      expect(files).toEqual(expect.arrayContaining(['README.md', 'LICENSE']));
-    }
+  it.each(packages)('ship only what runs: %s', async (name) => {
+    const target = join(folder, 'node_modules', `zookeeper-${name}-ts`);
+    expectOnlyWhatRuns(target);
+    expect(await readdir(target)).toEqual(expect.arrayContaining(['README.md', 'LICENSE']));
+  });
+
+  it.each([
+    ['failing.mjs', "import { LeaderLatch } from 'zookeeper-recipes-ts';"],
+    ['failing.cjs', "const { LeaderLatch } = require('zookeeper-recipes-ts');"],
+  ])('let a stack in %s name the line of TypeScript that made the error', async (file, imports) => {
+    await writeFile(join(folder, file), `${imports} new LeaderLatch();`);
+    expect(lineThatFails(join(folder, file), join(folder, 'node_modules'))).toMatch(/new \w+Error\(/);
   });
 
   it('have a file behind each sub-path of recipes, and keep the other files private', async () => {

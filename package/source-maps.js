@@ -1,0 +1,24 @@
+/**
+ * The published maps let a stack name the file and line of TypeScript under `--enable-source-maps`. Columns, names and
+ * the sources themselves would double the packages, so the maps have none of them.
+ */
+import { readdirSync } from 'node:fs';
+import { decode, encode } from '@jridgewell/sourcemap-codec';
+import { read, toFile, write } from './files.js';
+
+/** Rewrites each map below the folder. A second call changes nothing. */
+export function keepOnlyLines(folder) {
+  const maps = readdirSync(toFile(folder), { recursive: true }).filter((path) => path.endsWith('js.map'));
+  for (const path of maps.map((each) => `${folder}/${each}`)) {
+    const { version, sources, mappings } = JSON.parse(read(path));
+    write(path, JSON.stringify({ version, sources, names: [], mappings: encode(decode(mappings).map(toLines)) }));
+  }
+}
+
+/** One line of JavaScript may join several of TypeScript. Each of those keeps its first segment. */
+function toLines(segments) {
+  const beginsLine = ([, source, line], at) => source !== segments[at - 1]?.[1] || line !== segments[at - 1]?.[2];
+  return segments
+    .filter(beginsLine)
+    .map(([column, source, line]) => (source === undefined ? [column] : [column, source, line, 0]));
+}
