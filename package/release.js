@@ -50,4 +50,4 @@ run('git', 'tag', '--annotate', '--message', `curator-ts ${version}`, tag);
 run(process.execPath, 'test/released/keep.js', tag);
 commit(`keep ${version} for the tests across versions`);
 console.log(`${tag} is tagged, and its packages are in ${tarballs}. Nothing was pushed or published.`);
-console.log('List its new tests and programs next: see "A new release" in test/released/README.md.');
+console.log('Give its new programs their drivers next: see "A new release" in test/released/README.md.');

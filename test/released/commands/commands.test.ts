@@ -1,6 +1,6 @@
 /**
  * Each command and flag does what it did: those of the released version and of today are run beside each other. Text may be added to
- * what they print, and nothing may disappear. `zkserver` has tests of its own in the latest release's suite.
+ * what they print, and nothing may disappear.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -4,7 +4,7 @@ import { TestingServer } from 'zookeeper-server-ts/testing';
 import { startProgram } from '../../support/process/program.fixture.ts';
 import { leaveJobs, PATH } from '../recipes/left-jobs.js';
 import { versions as libraries } from '../recipes/versions.ts';
-import { describeSince } from '../releases.ts';
+import { describeSince, isSince } from '../releases.ts';
 import { current, programOf, released, run, shapeOf, versions } from './run-command.ts';
 
 const ZKCLI = 'zkcli of curator-ts';
@@ -15,7 +15,14 @@ const OF_JOBS = [
   ...['promote delayed', 'cancel late', 'retry late', 'retry-all', 'remove urgent', 'cancel claimed'],
   ...['clean done -older 7d', 'clean done', 'resume', 'pause', 'status'],
 ];
+const SEARCHES = [
+  `${PATH} find good --limit 5`,
+  `${PATH} list failed -match good`,
+  `${PATH} clean done -match none`,
+  '/r queues',
+];
 const COMMANDS = [
+  ...(isSince('adaec5b') ? SEARCHES.map((words) => `jobs ${words}`) : []),
   ...OF_JOBS.map((words) => `jobs ${PATH} ${words}`),
   ...['', 'pause', 'status', 'run', 'resume'].map((words) => `schedule /s ${words}`),
 ];

@@ -63,10 +63,14 @@ function modulesOf(project: string): Record<string, string> {
   return Object.fromEntries(blocks.map(([, file, code = '']) => [`dist/${file}`, code]));
 }
 
+/** Next.js finds `./lib/start` without its ending, and Node does not. */
+const withEndings = (code: string): string =>
+  code.replace(/(?<=(?:from |import\()'\.\.?(?:\/(?:\.\.|[\w-]+))+)'/g, ".js'");
+
 /** Compiles all of it into `manual/dist`, with the packages of today. Rejects with the compiler's messages. */
 export async function compileManual(project: string): Promise<void> {
   const { programs, fragments } = codeOf(project);
-  // The gate has no frameworks, so all that comes from them is `any`.
+  // The part `promises` has no frameworks, so all that comes from them is `any`.
   const forFrameworks = { noImplicitAny: false, experimentalDecorators: true, emitDecoratorMetadata: true };
   const cwd = await write(join(project, 'manual'), {
     'tsconfig.json': { compilerOptions: { ...TUTORIAL_OPTIONS, ...forFrameworks, outDir: 'dist' } },
@@ -81,7 +85,7 @@ export async function compileManual(project: string): Promise<void> {
       export const writeReport = async (day: Date, _signal: AbortSignal) => console.log('report for', day);`,
     ...('zookeeper-module.mts' in programs && { 'nest-app.ts': NEST_APP }),
     ...modulesOf(project),
-    ...programs,
+    ...Object.fromEntries(Object.entries(programs).map(([file, code]) => [file, withEndings(code)])),
     ...fragments,
   });
   await run(join(root, 'node_modules/.bin/tsc'), [], { cwd });

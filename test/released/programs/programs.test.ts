@@ -92,6 +92,10 @@ const DRIVERS = {
   'examples/quick-start.ts': async ({ start, code }) => {
     const program = start();
     await program.prints('leading, with fencing token');
+    if (code.includes('JobQueue')) {
+      await Promise.all(['importing', 'sending to ann@example.org', 'greeting: hello'].map(program.prints));
+      return expect([await program.stop('SIGTERM'), program.stderr]).toEqual(['SIGTERM', '']);
+    }
     if (code.includes('closeOnSignals')) expect(await program.stop('SIGTERM')).toBe('SIGTERM');
     else expect(await program.exited).toBe(0);
     expect(program.stdout).toMatch(/^leading, .*\nleading no more\n$/);
@@ -222,10 +226,20 @@ const DRIVERS = {
     );
     expect(await jest.exited).toBe(0);
   },
-  'examples/peer/main.ts': "it is a tool of the tests, and the latest release's suite runs it",
+  'examples/peer/main.ts': 'it is a tool of the tests',
 
   'manual/znodes.mts': prints('apples 9', 'pears 5', 'plums 8'),
-  'manual/locks.mts': prints(/^importing with token \d+$/, 'imported'),
+  'manual/locks.mts': (stage) =>
+    stage.code.includes('while (')
+      ? service('SIGTERM', printsAgain('imported'))(stage)
+      : prints(/^importing with token \d+$/, 'imported')(stage),
+  'manual/catalog.mts': async ({ start }) => {
+    const readers = [start(), start()];
+    await Promise.all(readers.map((reader) => reader.prints('reading')));
+    const writer = start('write');
+    await writer.prints('writing');
+    for (const program of [...readers, writer]) expect(await program.exited).toBe(0);
+  },
   'manual/counters.mts': async ({ finish }) =>
     expect((await Promise.all([finish(), finish()])).sort()).toEqual(['invoice 1\n', 'invoice 2\n']),
   'manual/barriers.mts': (stage) =>
@@ -251,6 +265,50 @@ const DRIVERS = {
     await eventually(async () => expect(await client.getChildren('/shop/jobs/report')).toHaveLength(1));
   }),
   'manual/jobs.mts': runsMails,
+  'manual/stream.mts': service('SIGTERM', async ({ client, round }) => {
+    const job = await new JobQueue(client, '/jobs/mail').add(`${round}@example.org`);
+    expect(await job.result()).toBe(`sent to ${round}@example.org`);
+  }),
+  'manual/batches.mts': service('SIGTERM', async ({ client }) => {
+    const [bad, ...good] = await new JobQueue(client, '/jobs/visits').addBulk(
+      ['', '/a', '/b'].map((data) => ({ data })),
+    );
+    await Promise.all(good.map((job) => job.result()));
+    await expect(bad.result()).rejects.toThrow('a page has no name');
+  }),
+  'manual/outbox.mts': service('SIGTERM', async ({ program, finish, round }) => {
+    await finish(`${round}@example.org`);
+    await program.prints(`sending to ${round}@example.org`);
+  }),
+  'manual/tracing.mts': service('SIGTERM', async ({ program, start, port }) => {
+    const web = start(String(port));
+    await web.prints('listening');
+    expect((await fetch(`http://127.0.0.1:${port}`, { headers: { connection: 'close' } })).status).toBe(202);
+    await web.prints(/request in trace \w{32}/);
+    await program.prints(`job in trace ${/request in trace (\w+)/.exec(web.stdout)[1]}`);
+    expect(await web.stop()).toBe('SIGTERM');
+  }),
+  // The driver calls the files as Next.js does.
+  'manual/instrumentation.ts': service(
+    'SIGTERM',
+    async ({ node, program, round }) => {
+      const web = `
+        const { POST } = await import('../manual/dist/app/mail/route.js');
+        const { status } = await POST(new Request('http://shop', { method: 'POST', body: '${round}@example.org' }));
+        await globalThis.curatorClient.close();
+        process.exitCode = status;`;
+      expect(await node('--input-type=module', '--eval', web).exited).toBe(202);
+      await program.prints(`sent to ${round}@example.org`);
+    },
+    {
+      start: ({ node, file }) =>
+        node('--eval', `process.env.NEXT_RUNTIME = 'nodejs'; import('${file}').then(({ register }) => register())`),
+    },
+  ),
+  'manual/lib/start.ts': 'it runs as a part of instrumentation.ts',
+  'manual/lib/zookeeper.ts': 'it runs as a part of instrumentation.ts',
+  'manual/app/mail/route.ts': 'it runs as a part of instrumentation.ts',
+  'manual/next.config.ts': 'it only has a setting of Next.js',
   'manual/primes.mts': service('SIGTERM', async ({ client }) => {
     const job = await new JobQueue(client, '/jobs/primes').add(100);
     expect(await job.result()).toBe(25);
@@ -312,6 +370,10 @@ const DRIVERS = {
   'manual/watching.mts': service('SIGTERM', async ({ program, store, round }) => {
     await store('/routes/shop', round);
     await program.prints(`shop goes to ${round}`);
+  }),
+  'manual/balancer.mts': service('SIGTERM', async ({ program, store, round }) => {
+    await store(`/workers/${round}`, '');
+    await program.prints(`balancing over ${[1, 2, 3].slice(0, round).join(', ')}\n`);
   }),
   'manual/discovery.mts': service('SIGTERM', printsAgain('hello from'), {
     badData: '/services/greeter/stranger',

@@ -1,7 +1,7 @@
 /** Both versions share a job queue of layout 2: its limits, stored schedules, cancels, and the options of single jobs. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { describeSince } from '../releases.ts';
+import { describeSince, isSince } from '../releases.ts';
 import { PATH, withoutTimes } from './left-jobs.js';
 import { inBothOrders, untilAborted, versions, writesWhatItWrote } from './versions.ts';
 
@@ -145,7 +145,9 @@ describeSince('dd7f5f9', 'a job queue of layout 2', () => {
     await second.add(2, { id: 'early', key: 'used' });
     second.work(({ key }) => void ran.push(key));
     await (await second.add(3, { key: 'fresh' })).result();
-    await expect.poll(() => first.getJob('early')).toMatchObject({ state: 'delayed' });
+    await expect.poll(() => one.client.getChildren(`${PATH}/delayed/0`)).toHaveLength(1);
+    // A correction: 0.2.0 called a job `delayed` that only its key's limit holds back.
+    expect(await first.getJob('early')).toMatchObject({ state: isSince('adaec5b') ? 'waiting' : 'delayed' });
     expect(ran).toEqual(['fresh']);
   });
 

@@ -1,9 +1,13 @@
-/** A queue that 0.2.0 has filled takes tenants, bursts, updates and `where`, and its workers misread none of them. */
+/**
+ * A queue that 0.2.0 has filled takes tenants, bursts, updates and `where`, and its workers misread none of them. From 0.3.0
+ * on, both versions obey them.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-import { describeSince } from '../releases.ts';
-import { PATH } from './left-jobs.js';
-import { versions } from './versions.ts';
+import { describeOnly, describeSince } from '../releases.ts';
+import { PATH, withoutTimes } from './left-jobs.js';
+import { inBothOrders, versions, writesWhatItWrote } from './versions.ts';
 
 const HOUR_MS = 3_600_000;
 const BURST = { max: 1, perMs: HOUR_MS, burst: 10 };
@@ -33,7 +37,7 @@ async function stopTenant(old) {
   await stop();
 }
 
-describeSince('dd7f5f9', 'a job queue of 0.2.0', () => {
+describeSince('dd7f5f9', 'a job queue of a release', () => {
   it('frees its stopped tenant, and that version still adds, reads and removes', async () => {
     const { old, queue } = await openBoth();
     await stopTenant(old);
@@ -64,6 +68,20 @@ describeSince('dd7f5f9', 'a job queue of 0.2.0', () => {
     expect(jobs.map(({ id }) => id).sort()).toEqual(left);
   });
 
+  it('gives its worker the data of an update', async () => {
+    const { old, queue } = await openBoth();
+    const added = await old.add('first');
+    for await (const job of queue.consume()) {
+      old.work(({ data }) => data.length);
+      await expect.poll(() => queue.getWorkers()).toHaveLength(2);
+      await job.update('x'.repeat(900_000));
+      break;
+    }
+    expect(await added.result()).toBe(900_000);
+  });
+});
+
+describeOnly('dd7f5f9', 'a job queue beside a version without tenants', () => {
   it.each(LATER_LIMITS)('refuses %j beside its worker, which starts no job if it comes later', async (limits) => {
     const { old, queue, errors } = await openBoth();
     const stop = old.work(() => 'old');
@@ -78,16 +96,94 @@ describeSince('dd7f5f9', 'a job queue of 0.2.0', () => {
     await queue.configure({});
     expect(await job.result()).toBe('old');
   });
+});
 
-  it('gives its worker the data of an update', async () => {
-    const { old, queue } = await openBoth();
-    const added = await old.add('first');
-    for await (const job of queue.consume()) {
-      old.work(({ data }) => data.length);
-      await expect.poll(() => queue.getWorkers()).toHaveLength(2);
-      await job.update('x'.repeat(900_000));
+function open({ JobQueue, client }) {
+  const queue = new JobQueue(client, PATH, { partitions: 1 });
+  // The failure is meant.
+  queue.on('error', () => undefined);
+  return queue;
+}
+
+/** The tickets of jobs that are not due lie beside those that a key's limit holds back. */
+const untilDelayed = ({ client }, count) =>
+  expect.poll(() => client.getChildren(`${PATH}/delayed/0`)).toHaveLength(count);
+
+const TENANTS = { perKey: { ordered: false, rate: { max: 1, perMs: HOUR_MS, burst: 3 } } };
+
+/** The tenant `k` has a retry and a reminder that are not due, and has used two starts of its burst. */
+async function leaveTenant(version) {
+  const queue = open(version);
+  await queue.configure(TENANTS);
+  const planned = Object.assign(new Error('planned'), { stack: '' });
+  const stop = queue.work(({ id }) => (id === 'retry' ? Promise.reject(planned) : id), { retryPauseMs: HOUR_MS });
+  await queue.add('retry', { id: 'retry', key: 'k' });
+  await expect.poll(() => queue.getJob('retry')).toMatchObject({ state: 'delayed', attempts: 1 });
+  await queue.add('reminder', { id: 'reminder', key: 'k', delayMs: HOUR_MS });
+  await (await queue.add('passing', { id: 'passing', key: 'k' })).result();
+  await stop();
+  return queue;
+}
+
+describeSince('adaec5b', 'tenants and bursts', () => {
+  writesWhatItWrote(async (version) => {
+    const queue = await leaveTenant(version);
+    const stop = queue.work(({ id }) => id);
+    await (await queue.add('third', { id: 'third', key: 'k' })).result();
+    await queue.add('parked', { id: 'parked', key: 'k' });
+    await untilDelayed(version, 3);
+    await stop();
+    await queue.pause();
+  }, withoutTimes);
+
+  inBothOrders("a tenant's jobs pass those that are not due, until its burst is used up", async (one, other) => {
+    const left = await leaveTenant(one);
+    await using queue = open(other);
+    expect(await queue.getLimits()).toMatchObject(TENANTS);
+    const ran = [];
+    queue.work(({ id }) => void ran.push(id));
+    await (await queue.add('third', { id: 'third', key: 'k' })).result();
+    await queue.add('parked', { id: 'parked', key: 'k' });
+    await untilDelayed(other, 3);
+    await (await left.add('stranger', { id: 'stranger', key: 'other' })).result();
+    expect(ran).toEqual(['third', 'stranger']);
+    for (const each of [left, queue]) {
+      const jobs = await Promise.all(['retry', 'reminder', 'parked'].map((id) => each.getJob(id)));
+      expect(jobs.map(({ state }) => state)).toEqual(['delayed', 'delayed', 'waiting']);
+    }
+
+    await left.configure({ perKey: { ordered: false } });
+    for (const id of ['retry', 'reminder']) expect(await queue.promote(id), id).toBe(true);
+    await expect.poll(() => left.counts()).toEqual({ waiting: 0, delayed: 0, running: 0, failed: 0, done: 6 });
+  });
+
+  inBothOrders("the starts of both count against the queue's burst", async (one, other) => {
+    await open(one).configure({ rate: { max: 1, perMs: HOUR_MS, burst: 4 } });
+    const ran = [];
+    for (const version of [one, other]) {
+      await using queue = open(version);
+      queue.work(({ data }) => void ran.push(data));
+      for (const data of [1, 2]) await (await queue.add(data)).result();
+    }
+    await using first = open(one);
+    await using second = open(other);
+    for (const queue of [first, second]) queue.work(({ data }) => void ran.push(data));
+    const job = await first.add(3);
+    await sleep(500);
+    expect(ran).toEqual([1, 2, 1, 2]);
+    await second.configure({});
+    await job.result();
+  });
+
+  inBothOrders('a job that loops have left is finished with its updated data', async (one, other) => {
+    await using first = open(one);
+    await using second = open(other);
+    const added = await first.add('first');
+    for await (const job of first.consume()) {
+      await job.update('second');
       break;
     }
-    expect(await added.result()).toBe(900_000);
+    second.work(({ data }) => data);
+    expect(await added.result()).toBe('second');
   });
 });

@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { DEPLOYMENTS, deployShards } from '../../support/recipes/mixed-versions.fixture.ts';
+import { keysOf, ShardOwners } from '../../support/recipes/shard-owners.fixture.ts';
 import { describeSince } from '../releases.ts';
 import { inBothOrders, untilAborted, versions, writesWhatItWrote } from './versions.ts';
 
@@ -51,9 +52,40 @@ describeSince('dd7f5f9', 'shards', () => {
     await using c = start(one, 'c');
     await using d = start(other, 'd');
     await expectAgreement({ a, b, c, d });
-    expect(new Set(shared.map((key) => owners.get(key))).size).toBe(4);
+    // Instances with claims already agree while the first one still has the keys.
+    await expect.poll(() => [...new Set(shared.map((key) => owners.get(key)))].sort()).toEqual(['a', 'b', 'c', 'd']);
+    await expectAgreement({ a, b, c, d });
     await Promise.all([a.close(), c.close()]);
     await expectAgreement({ b, d });
     expect(faults).toEqual([]);
+  });
+});
+
+describeSince('adaec5b', 'the claims of shards', () => {
+  const keys = keysOf(40);
+
+  writesWhatItWrote(
+    async ({ shards, client }) => {
+      const options = { keys, id: 'me', settleMs: 0, even: true };
+      const instance = shards(client, '/r', options, (_, { signal }) => untilAborted(signal));
+      await expect.poll(() => instance.ownedKeys.size).toBe(40);
+    },
+    (line) => line.replace(/(?<=<uuid>_)[\da-f]+/, '<session>').replace(/(?<=_)[\da-f]+(?=-asking)/, '<roster>'),
+  );
+
+  inBothOrders('even instances claim their shares, and name one roster', async (one, other) => {
+    const owners = new ShardOwners();
+    const start = ({ shards, client }, id) =>
+      shards(client, '/r', { keys, id, settleMs: 0, even: true }, owners.workOf(id));
+    await using a = start(one, 'a');
+    await expect.poll(() => a.ownedKeys.size).toBe(40);
+    await using b = start(other, 'b');
+    await expect.poll(() => [a.ownedKeys.size, b.ownedKeys.size]).toEqual([20, 20]);
+    const labels = async () =>
+      (await one.client.getChildren('/r/claims')).map((name) => name.replace(/^.*_(\d+)-\w+_/, '$1 '));
+    await expect.poll(async () => [...new Set(await labels())]).toEqual([expect.stringMatching(/^20 \w+-asking$/)]);
+    const routes = keys.map((key) => owners.running.get(key));
+    for (const instance of [a, b]) await expect.poll(() => keys.map((key) => instance.ownerOf(key))).toEqual(routes);
+    expect(owners.violations).toEqual([]);
   });
 });

@@ -175,4 +175,20 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       createServer(consoleHandler(client, { authorize: ({ headers }) => headers.cookie === 'reader' && 'read' }));
       consoleHandler(client, { authorize: async (request: IncomingMessage & { isAdmin: boolean }) => (request.isAdmin ? 'write' : false) });`,
   },
+  adaec5b: {
+    'leads with one call, follows the leadership, and closes it at a signal': `
+      import { leadership$ } from 'curator-ts/rx';
+      const leader = recipes.lead(client, '/a', async ({ token, signal }) => console.log(token + 1n, signal.aborted));
+      leadership$(leader).subscribe((held) => held?.token.toString());
+      zk.closeOnSignals(client, leader);`,
+    'gives the builder the options of connect': `
+      zk.CuratorFramework.builder({ ...zk.recommendedForApache, operationTimeoutMs: 1 }).connectString('').build().start();`,
+    'updates a job, finds jobs by their data, and limits tenants': `
+      const queue = new recipes.JobQueue<Job>(client, '/a');
+      queue.work((job) => job.update({ id: job.data.id + 1 }));
+      // @ts-expect-error
+      queue.work((job) => job.update('no job'));
+      queue.getJobs('failed', { where: ({ data }) => data?.id === 1 });
+      queue.configure({ rate: { max: 1, perMs: 1, burst: 2 }, perKey: { ordered: false } });`,
+  },
 };

@@ -8,8 +8,8 @@ import { connect } from 'zookeeper-client-ts';
 import { JobQueue } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
+import { versions } from '../recipes/versions.ts';
 import { isSince } from '../releases.ts';
-import { versions } from './versions.ts';
 
 const PROGRAM = fileURLToPath(new URL('job-process.js', import.meta.url));
 const FOLDERS = { released: join(inject('project'), 'released'), current: inject('project') };
