@@ -18,6 +18,8 @@ jobs:
       options: --privileged --init
     env:
       NEWEST_TOOLS: "1"
+      # The property tests draw other cases each night.
+      PROPERTY_SEED: ${{ github.run_id }}
       # The checkout belongs to the runner's user, and Git trusts it only for this id.
       SUDO_UID: "1001"
     steps:
@@ -29,3 +31,14 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: bash .ci/full
+
+  search:
+    runs-on: ubuntu-latest
+    timeout-minutes: 75
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - run: npm ci --no-audit --no-fund
+      - run: npm run sim -- --minutes 60

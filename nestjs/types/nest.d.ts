@@ -1,6 +1,6 @@
 /**
  * The part of Nest that we use. The repository does not install Nest, because an install from git would have to fetch it.
- * The stage `nestjs` compiles the sources with Nest's own declarations instead of these.
+ * The stage `installation` compiles the sources with Nest's own declarations instead of these.
  */
 declare module '@nestjs/common' {
   export type Type<T = unknown> = new (...args: never[]) => T;

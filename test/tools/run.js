@@ -1,7 +1,8 @@
 /** `node test/tools/run.js PART [words in paths] [options of Vitest]` runs a part of `parts.js`, once. */
 import { spawnSync } from 'node:child_process';
+import { delimiter, dirname } from 'node:path';
 import { toFile } from '../../package/files.js';
-import { PARTS } from './parts.js';
+import { PARTS, VITEST } from './parts.js';
 
 const [part, ...words] = process.argv.slice(2);
 const firstOption = words.findIndex((word) => word.startsWith('-'));
@@ -18,10 +19,16 @@ const passed = runs.map(passes).every(Boolean);
 console.log(`${passed ? 'Passed' : 'FAILED'} in ${Math.round(process.uptime())} s.`);
 process.exitCode = passed ? 0 : 1;
 
-function passes({ files, only = [], without = [], env, workers = 2, config = 'vitest.config.ts' }) {
+function passes({ files, only = [], without = [], env, workers = 2, config = 'vitest.config.ts', isOnGateNode }) {
+  const node = (isOnGateNode && process.env.GATE_NODE) || process.execPath;
+  // The programs that the tests start get that Node too.
+  const ofNode = node !== process.execPath && {
+    PATH: dirname(node) + delimiter + process.env.PATH,
+    NODE_COMPILE_CACHE: undefined,
+  };
   const filters = [only.join(' || '), ...without.map((tag) => `!${tag}`)].filter(Boolean);
   const command = [
-    'node_modules/vitest/vitest.mjs',
+    VITEST,
     'run',
     ...files,
     ...filters.map((filter) => `--tagsFilter=${filter}`),
@@ -31,9 +38,9 @@ function passes({ files, only = [], without = [], env, workers = 2, config = 'vi
     ...(options.join().includes('--maxWorkers') ? [] : [`--maxWorkers=${workers}`]),
     ...options,
   ];
-  const { status, stderr } = spawnSync(process.execPath, command, {
+  const { status, stderr } = spawnSync(node, command, {
     cwd: toFile(''),
-    env: { ...process.env, ...env, TEST_TAGS: JSON.stringify({ only, without }) },
+    env: { ...process.env, ...ofNode, ...env, TEST_TAGS: JSON.stringify({ only, without }) },
     stdio: ['ignore', 'inherit', 'pipe'],
     maxBuffer: Infinity,
   });

@@ -1,32 +1,31 @@
 /**
- * `npm run sim`: the scenarios of the simulator.
+ * `npm run sim`: the scenarios of the simulator. `docs/internals/simulator.md` says more.
  *
- *     npm run sim                     each of them, with all its seeds
- *     npm run sim -- --seed 17        seed 17 of each profile, with the readable trace of what fails
- *     npm run sim -- --minutes 30     one seed after the other from --seed on, for so long
- *     npm run sim -- --only ensemble  only test files with that in their path
- *     npm run sim -- --seeds 10000    so many of each profile from --seed on, on all cores, whatever fails, and a line of figures
+ *     npm run sim                        each of them, with all its seeds
+ *     npm run sim -- --seed 17           seed 17 of each profile, with the readable trace of what fails
+ *     npm run sim -- --minutes 30        searches new seeds for so long
+ *     npm run sim -- --seeds 100         searches so many new seeds of each profile; with --seed, from that one on
+ *     npm run sim -- --only ensemble     only test files with that in their path
  *     npm run sim -- --profile standard  longer lives, where a profile has them (ensemble)
- *     npm run sim -- --planted-bugs   bugs that the tests must catch (`planted-bugs/check.js`); aliases: `--known-bugs`, `--museum`
+ *     npm run sim -- --planted-bugs      bugs that the checkers must catch; aliases: `--known-bugs`, `--museum`
  */
-import { spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
+import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { checkPlantedBugs, VITEST } from './planted-bugs/check.js';
+import { seededRuns, VITEST } from './parts.js';
+import { checkPlantedBugs } from './planted-bugs/check.js';
+import { Search } from './search.js';
 
-/** With fewer seeds, the profiles do not require full coverage. */
-const SEEDS_AT_A_TIME = 25;
-/** Marks that are statistics of the run, not situations to cover. */
-const FIGURES = ['simulated seconds', 'fault events', 'operations'];
+/** Far above the seeds of the gate and the full run, and wide enough that two searches hardly ever meet. */
+const NEW_SEEDS = [1_000_000, 500_000_000];
 
 const { values } = parseArgs({
   options: {
     seed: { type: 'string' },
     seeds: { type: 'string' },
     minutes: { type: 'string' },
-    only: { type: 'string' },
+    only: { type: 'string', default: '' },
     profile: { type: 'string' },
     'planted-bugs': { type: 'boolean', default: false },
     'known-bugs': { type: 'boolean', default: false },
@@ -34,119 +33,66 @@ const { values } = parseArgs({
     jobs: { type: 'string' },
   },
 });
+const { only } = values;
+const [seed, count, jobs = availableParallelism()] = ['seed', 'seeds', 'jobs'].map((option) =>
+  numberOf(option, 'a whole number above 0', (value) => Number.isInteger(value) && value > 0),
+);
+const minutes = numberOf('minutes', 'a number above 0, up to 10000', (value) => value > 0 && value <= 10_000);
+if (values.profile !== undefined) process.env.SIM_PROFILE = values.profile;
 
-const files = values.only === undefined ? [] : [values.only];
+process.exitCode = (await passes()) ? 0 : 1;
+
+async function passes() {
+  if (values['planted-bugs'] || values['known-bugs'] || values.museum) return checkPlantedBugs({ only, seed, jobs });
+  if (count !== undefined || minutes !== undefined) return search();
+  if (seed === undefined) return vitest(['--project', 'simulation', ...(only ? [only] : [])]);
+  const [{ files }] = await wantedRuns();
+  return vitest(['--tagsFilter=seeds', ...files], { SIM_SEED: String(seed), SIM_SEEDS: '1', SIM_TRACE: '1' });
+}
+
+async function search() {
+  const runs = await wantedRuns();
+  const first = seed ?? randomInt(...NEW_SEEDS);
+  // The build has used some of the time.
+  const ms = (minutes ?? Number.POSITIVE_INFINITY) * 60_000 - performance.now();
+  const searching = new Search(runs, {
+    first,
+    count: count ?? Number.POSITIVE_INFINITY,
+    ms,
+    jobs,
+    showsMarks: !!only,
+  });
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => searching.stop());
+  console.log(`Searching from seed ${first} on. Ctrl-C ends the search, and prints its figures.`);
+  return searching.run();
+}
+
+/** Whoever names a kind of server or a length of life gets only that. */
+async function wantedRuns() {
+  const all = seededRuns().map((run) => ({ ...run, files: run.files.filter((file) => file.includes(only)) }));
+  if (all[0].files.length === 0) refuse(`No file with "${only}" in its path has a scenario that takes a seed.`);
+  // These simulate the compiled examples.
+  if (all[0].files.some((file) => file.startsWith('test/integration/')))
+    await import('../../package/build-examples.js');
+  const isChosen = all.some(({ env = {} }) => Object.keys(env).some((name) => name in process.env));
+  return isChosen ? all.slice(0, 1) : all;
+}
+
 // Avoid npx, which is not an executable on Windows.
-const command = [VITEST, 'run', '--project', 'simulation', ...files];
-const profile = values.profile === undefined ? {} : { SIM_PROFILE: values.profile };
-const environmentOf = (environment) => ({ ...process.env, ...profile, ...environment });
-
-const run = (environment) => {
-  const { status } = spawnSync(process.execPath, command, { env: environmentOf(environment), stdio: 'inherit' });
-  if (status !== 0) process.exit(status ?? 1);
-};
-
-/** Runs the seeds side by side, and puts the reports together. @returns whether all is well */
-async function runSeeds(first, count) {
-  const folder = mkdtempSync(join(tmpdir(), 'sim-'));
-  const report = join(folder, 'reports');
-  const start = Date.now();
-  const workers = Math.min(availableParallelism(), count);
-  const runs = Array.from({ length: workers }, (_, i) => {
-    const [from, to] = [i, i + 1].map((part) => first + Math.floor((count * part) / workers));
-    return runQuietly({ SIM_SEED: String(from), SIM_SEEDS: String(to - from), SIM_REPORT: report });
-  });
-  const codes = await Promise.all(runs);
-  const minutes = (Date.now() - start) / 60_000;
-  const lines = codes.every((code) => code === 0) ? readFileSync(report, 'utf8').trim().split('\n') : [];
-  rmSync(folder, { recursive: true });
-  if (lines.length === 0) {
-    console.error(`sim: the scenarios could not be run: ${codes.join(', ')}`);
-    return false;
-  }
-  return summarize(
-    lines.map((line) => JSON.parse(line)),
-    { minutes, workers },
-  );
+function vitest(words, env = {}) {
+  const options = { env: { ...process.env, ...env }, stdio: 'inherit' };
+  return spawnSync(process.execPath, [VITEST, 'run', ...words], options).status === 0;
 }
 
-/** Prints only the results of the seeds, or the whole output if the run cannot start. */
-function runQuietly(environment) {
-  return new Promise((resolve) => {
-    const child = spawn(
-      process.execPath,
-      [...command, '--disable-console-intercept', '--no-file-parallelism', '--reporter=dot'],
-      {
-        env: environmentOf(environment),
-        stdio: ['ignore', 'pipe', 'inherit'],
-      },
-    );
-    let output = '';
-    child.stdout.on('data', (text) => {
-      output += text;
-    });
-    child.on('close', (code) => {
-      if (code !== 0) console.error(output);
-      resolve(code);
-    });
-  });
+function numberOf(option, needed, isValid) {
+  const text = values[option];
+  if (text === undefined) return undefined;
+  return text.trim() !== '' && isValid(Number(text))
+    ? Number(text)
+    : refuse(`--${option} takes ${needed}, not "${text}".`);
 }
 
-function summarize(reports, { minutes, workers }) {
-  const profiles = byName(reports);
-  let isWell = true;
-  const all = { seeds: 0, failures: 0 };
-  for (const [name, parts] of profiles) {
-    const seeds = parts.reduce((sum, part) => sum + part.seeds, 0);
-    const failures = parts.flatMap((part) => part.failures);
-    const marks = new Map();
-    for (const part of parts) {
-      for (const [mark, times] of Object.entries(part.marks)) marks.set(mark, (marks.get(mark) ?? 0) + times);
-    }
-    const [{ covers, seedsCovering }] = parts;
-    const missed = covers.filter((mark) => !marks.has(mark));
-    for (const { error, replay } of failures) console.log(`FAILED ${error.split('\n').at(-1)}\n  replay: ${replay}`);
-    if (missed.length > 0) console.log(`${name}: never: ${missed.join(', ')}`);
-    const counts = [...marks].filter(([mark]) => !FIGURES.includes(mark)).sort();
-    console.log(`${name}: ${counts.map(([mark, times]) => `${mark} ${times}`).join(', ')}`);
-    const figures = FIGURES.filter((figure) => marks.has(figure)).map(
-      (figure) => `${Math.round(marks.get(figure))} ${figure}, `,
-    );
-    const met = `${covers.length - missed.length} of ${covers.length} marks`;
-    console.log(`${name}: ${seeds} seeds, ${failures.length} failures, ${figures.join('')}${met}`);
-    all.seeds += seeds;
-    all.failures += failures.length;
-    if (failures.length > 0 || (missed.length > 0 && seeds >= seedsCovering)) isWell = false;
-  }
-  const speed = Math.round(all.seeds / minutes);
-  console.log(
-    `${all.seeds} seeds of ${profiles.size} profiles, ${all.failures} failures, ${minutes.toFixed(1)} minutes in ${workers} processes: ${speed} seeds a minute`,
-  );
-  return isWell;
-}
-
-function byName(reports) {
-  const groups = new Map();
-  for (const report of reports) groups.set(report.name, [...(groups.get(report.name) ?? []), report]);
-  return groups;
-}
-
-const first = Number(values.seed ?? 1);
-const count = Number(values.seeds ?? 1);
-const minutes = Number(values.minutes ?? 0);
-if (!Number.isInteger(first) || !Number.isInteger(count) || count < 1 || !(minutes >= 0)) {
-  console.error('--seed and --seeds take a whole number, --minutes a number');
+function refuse(problem) {
+  console.error(problem);
   process.exit(2);
 }
-if (values['planted-bugs'] || values['known-bugs'] || values.museum) {
-  const jobs = Number(values.jobs ?? availableParallelism());
-  if (!(await checkPlantedBugs({ only: values.only, seed: first, jobs }))) process.exit(1);
-} else if (values.seeds !== undefined) {
-  if (!(await runSeeds(first, count))) process.exit(1);
-} else if (values.minutes !== undefined) {
-  const until = Date.now() + minutes * 60_000;
-  for (let seed = first; Date.now() < until; seed += SEEDS_AT_A_TIME) {
-    run({ SIM_SEED: String(seed), SIM_SEEDS: String(SEEDS_AT_A_TIME) });
-  }
-} else if (values.seed !== undefined) run({ SIM_SEED: String(first), SIM_SEEDS: '1', SIM_TRACE: '1' });
-else run({});

@@ -1,8 +1,9 @@
-/** Prints what failed in full, and of the rest only the progress, the reasons for skips, and a line for each project. */
+/** Prints what failed in full, and of the rest only the progress, the reasons for skips, the slowest files, and a line for each project. */
 import { DefaultReporter, type TestCase, type TestModule, type TestSpecification } from 'vitest/node';
 import { LostWorkersReporter } from './lost-workers-reporter.ts';
 
 const PROGRESS_EVERY_MS = 30_000;
+const SLOWEST_FILES = 10;
 
 export default class SummaryReporter extends DefaultReporter {
   readonly #lostWorkers = new LostWorkersReporter();
@@ -55,6 +56,7 @@ export default class SummaryReporter extends DefaultReporter {
       if (result.state === 'skipped' && result.note) this.#reasons.add(`skipped, ${test.fullName}: ${result.note}`);
     }
     for (const reason of this.#reasons) this.log(reason);
+    for (const line of slowestOf(this.ctx.state.getTestModules())) this.log(line);
     for (const name of [...new Set(tests.map(({ project }) => project.name))].sort()) {
       this.log(`  ${name}: ${count(tests.filter(({ project }) => project.name === name))}`);
     }
@@ -66,6 +68,14 @@ export default class SummaryReporter extends DefaultReporter {
 function isOfThisRun({ tags }: TestCase): boolean {
   const { only = [], without = [] }: Record<string, string[]> = JSON.parse(process.env.TEST_TAGS ?? '{}');
   return (only.length === 0 || only.some((tag) => tags.includes(tag))) && !without.some((tag) => tags.includes(tag));
+}
+
+/** Where to look for a test to tag, when the gate grows. */
+function slowestOf(files: readonly TestModule[]): string[] {
+  if (files.length <= SLOWEST_FILES) return [];
+  const timed = files.map((file) => ({ name: file.relativeModuleId, ms: file.diagnostic().duration }));
+  const slowest = timed.sort((a, b) => b.ms - a.ms).slice(0, SLOWEST_FILES);
+  return ['The slowest files:', ...slowest.map(({ name, ms }) => `${(ms / 1_000).toFixed(1).padStart(7)} s  ${name}`)];
 }
 
 function count(tests: readonly TestCase[]): string {

@@ -108,7 +108,10 @@ test('a server whose log is gone does not start, until somebody says that it may
   expect(machine.started().database.lastZxid).toBe(ZERO_ZXID);
 });
 
-test('a learner is sent at most 256 MiB of log, whatever snapshotSizeFactor allows', { timeout: 120_000 }, () => {
+test('a learner is sent at most 256 MiB of log, whatever snapshotSizeFactor allows', {
+  tags: ['long'],
+  timeout: 120_000,
+}, () => {
   const machine = new Machine();
   machine.snapshotSizeFactor = 1e9;
   const history = machine.started();

@@ -1,6 +1,6 @@
 import { defineConfig } from 'vitest/config';
 
-/** The stage `nestjs`: the example service and the module, from the tarball, with each major version. Needs the npm registry. */
+/** The example service and the module, from the tarball, with each major version. Needs the npm registry. */
 export default defineConfig({
   test: {
     name: 'nestjs',

@@ -1,4 +1,4 @@
-/** Edges of a CuratorFramework that Curator's own tests look at, on a real server in this process: see test/unit/repository/client-tests.md. */
+/** Edges of a CuratorFramework that Curator's own tests look at, on a real server in this process. */
 // @module-tag long
 import { gunzipSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';

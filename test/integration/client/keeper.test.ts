@@ -1,4 +1,4 @@
-/** The client on ClickHouse Keeper, as the relay imitates it. The recipes have the stage `keeper`. */
+/** The client on ClickHouse Keeper, as the relay imitates it. The stage `integration` runs the recipes through it too. */
 import { describe, expect, it } from 'vitest';
 import { CreateMode, connect, systemPorts, ZooKeeper } from 'zookeeper-client-ts';
 import { OpCode } from 'zookeeper-protocol-ts';

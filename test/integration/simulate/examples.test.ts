@@ -7,9 +7,11 @@ import { expect, it } from 'vitest';
 import { type CuratorFramework, connect, hasCode, RetryForever, recommended } from 'zookeeper-client-ts';
 import { JobQueue } from 'zookeeper-recipes-ts';
 import { type SimulatedProcess, type SimulatedWorld, simulate } from 'zookeeper-simulator-ts';
-import { seeded, seedRange } from '../../support/simulator/seeds.fixture.ts';
+import { isSearch, runSeeds, seeded, seedRange } from '../../support/simulator/seeds.fixture.ts';
 
 const SEEDS = 20;
+/** Even one seed takes seconds. */
+const LONG = { ...seeded(SEEDS), tags: ['seeds', 'long'] };
 const SERVERS = Number(process.env.SIM_SERVERS ?? 3);
 const NAMES = ['a', 'b', 'c'];
 const FAULTS_MS = 30_000;
@@ -35,8 +37,17 @@ interface Run {
 }
 
 function simulateExample(example: string, body: (run: Run) => Promise<void>): Promise<void> {
+  if (!isSearch) return simulateSeeds(example, seedRange(SEEDS), body);
+  const run = (firstSeed: number) => simulateSeeds(example, { firstSeed, seeds: 1 }, body).then(() => new Map());
+  return runSeeds({ name: example, file: 'test/integration/simulate/examples.test.ts', covers: [], run });
+}
+
+function simulateSeeds(
+  example: string,
+  range: ReturnType<typeof seedRange>,
+  body: (run: Run) => Promise<void>,
+): Promise<void> {
   const program = new URL(`../../../examples/dist/${example}.js`, import.meta.url);
-  const range = seedRange(SEEDS);
   return simulate(range, async (world) => {
     const CONNECT = await world.ensemble(SERVERS);
     // Faults of servers grow with the longest session timeout. So some runs have outages of more than a minute.
@@ -91,7 +102,7 @@ async function shutDownInOutage(world: SimulatedWorld, service: SimulatedProcess
 
 const linesOf = (processes: readonly SimulatedProcess[]): string[] => processes.flatMap(({ output }) => output);
 
-it('the scheduler stores one result for each tick, and each instance can take over', seeded(SEEDS), () =>
+it('the scheduler stores one result for each tick, and each instance can take over', LONG, () =>
   simulateExample('scheduler', async ({ world, client, start, sometimes }) => {
     const RUNS = '/scheduler/runs';
     const PERIOD_MS = 2_000;
@@ -152,7 +163,7 @@ it('the scheduler stores one result for each tick, and each instance can take ov
   }),
 );
 
-it('the mail service ends every job, and its producers print the results', seeded(SEEDS), () =>
+it('the mail service ends every job, and its producers print the results', LONG, () =>
   simulateExample('job-worker', async ({ world, client, start, sometimes }) => {
     const WORK_MS = 1_500;
     const env = { WORK_MS: String(WORK_MS) };

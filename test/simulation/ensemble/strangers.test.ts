@@ -239,6 +239,7 @@ describe("a member's folder that is served alone", () => {
 
   it.each(['serve', 'start'])(
     'is not elected by a member without an id, if it returns while the others %s',
+    { tags: ['long'] },
     async (when) => {
       const site = await new Installation().install();
       const older = { program: await loadReleasedServer('fe3923a') };

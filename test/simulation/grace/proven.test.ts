@@ -109,6 +109,7 @@ describe('on servers without leases,', () => {
 
   it.each([10, 5000])(
     'a burst of writes of %i bytes that outlasts the session timeout costs no lock',
+    { tags: ['long'] },
     async (bytes) => {
       const stage = await new Stage().start();
       const holder = await stage.connect(undefined, PROVEN);

@@ -21,20 +21,24 @@ describe('while a quick producer replaces one job all the time', () => {
     return { ...stage, rivalry };
   }
 
-  it.each([{}, { key: 'k' }])('a slow worker runs it (%o) again and again, and its other jobs at once', async (hot) => {
-    const { run, jobs, others, errors, sleep, rivalry } = await contested(hot);
-    const starts = new Map<string, number[]>();
-    const note = (data: string) => starts.set(data, [...(starts.get(data) ?? []), run.world.nowMs]);
-    jobs.work(({ data }) => note(data) && sleep(20), { concurrency: 4 });
-    await run.runFor(500);
-    for (const data of numbers(20)) {
-      await run.performElsewhere(() => others.add(data));
-      await run.runFor(250);
-      expect([data, starts.has(data)]).toEqual([data, true]);
-    }
-    expect([starts.get('hot')?.length ?? 0, rivalry.replaced].map((count) => count > 8)).toEqual([true, true]);
-    expect(errors).toEqual([]);
-  });
+  it.each([{}, { key: 'k' }])(
+    'a slow worker runs it (%o) again and again, and its other jobs at once',
+    { tags: ['long'] },
+    async (hot) => {
+      const { run, jobs, others, errors, sleep, rivalry } = await contested(hot);
+      const starts = new Map<string, number[]>();
+      const note = (data: string) => starts.set(data, [...(starts.get(data) ?? []), run.world.nowMs]);
+      jobs.work(({ data }) => note(data) && sleep(20), { concurrency: 4 });
+      await run.runFor(500);
+      for (const data of numbers(20)) {
+        await run.performElsewhere(() => others.add(data));
+        await run.runFor(250);
+        expect([data, starts.has(data)]).toEqual([data, true]);
+      }
+      expect([starts.get('hot')?.length ?? 0, rivalry.replaced].map((count) => count > 8)).toEqual([true, true]);
+      expect(errors).toEqual([]);
+    },
+  );
 
   it.each<[string, (jobs: JobQueue<string>) => Promise<unknown>]>([
     ['replace', (jobs) => jobs.add('mine', { id: 'hot', ifKnown: 'replace' })],

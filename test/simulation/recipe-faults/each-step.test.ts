@@ -221,21 +221,18 @@ async function runStrike({ seed, policy }: Life): Promise<Marks> {
   const stories = Object.entries(STORIES);
   const [name, story] = stories[seed % stories.length] ?? [];
   if (name === undefined || story === undefined) throw new Error('there are stories');
-  let step = Math.floor((seed - 1) / stories.length);
-  for (let worldSeed = 1; ; worldSeed++) {
-    const life = { seed: worldSeed, policy };
-    const strikes = await strikesOf(name, story, life);
-    const strike = strikes[(step * STRIDE) % strikes.length];
-    if (step >= strikes.length || strike === undefined) {
-      step -= strikes.length;
-      continue;
-    }
-    const run = await tell(story, life, strike).catch((cause: unknown) => {
-      throw new Error(`${name}, ${described(strike)}: ${cause}`, { cause });
-    });
-    run.mark(name);
-    return run.marks;
-  }
+  const step = Math.floor((seed - 1) / stories.length);
+  // The worlds differ a little in their steps. Going by the first one, a high seed need not count those of all others.
+  const stepsOfWorld = (await strikesOf(name, story, { seed: 1, policy })).length;
+  const life = { seed: 1 + Math.floor(step / stepsOfWorld), policy };
+  const strikes = await strikesOf(name, story, life);
+  const strike = strikes[(step * STRIDE) % strikes.length];
+  if (strike === undefined) throw new Error('the seeds begin at 1');
+  const run = await tell(story, life, strike).catch((cause: unknown) => {
+    throw new Error(`${name}, ${described(strike)}: ${cause}`, { cause });
+  });
+  run.mark(name);
+  return run.marks;
 }
 
 describe('in every seed', seeded(SEEDS), () => {

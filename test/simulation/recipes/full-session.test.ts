@@ -164,7 +164,9 @@ describe('where a member may be Apache,', () => {
     expect(outcome === 'EPHEMERAL_LIMIT').toBe(isRefused);
   });
 
-  it('shards warns at its start, reports its full session once, and leaves room for other recipes', async () => {
+  it('shards warns at its start, reports its full session once, and leaves room for other recipes', {
+    tags: ['long'],
+  }, async () => {
     const { stage, client, run, lock, warnings, errors, ownedBytes } = await start(READS_ALL);
     const keys = range(600).map((index) => `${index}`.padEnd(4000, 'k'));
     const first = await run(async () => recipes.shards(client, '/shards', { keys }, forEver));

@@ -75,7 +75,7 @@ describe('the keys', () => {
     expect([owners.running.size, b.ownedKeys.size > 0]).toEqual([12, true]);
   });
 
-  it('are served where ownerOf points, however close a join comes to a leave', async () => {
+  it('are served where ownerOf points, however close a join comes to a leave', { tags: ['long'] }, async () => {
     for (let ms = 0; ms < 24; ms++) {
       const { run, owners, start, join } = await stage();
       const [staying, leaving] = [await start('b', { settleMs: 60_000 }), await join('c')];

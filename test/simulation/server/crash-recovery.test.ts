@@ -2,8 +2,6 @@
  * A server loses power, or is killed, over and over: while it writes its log, in the middle of a snapshot, of a purge, of the
  * recovery from the crash before. After each one it must come back by itself, with every write that it had acknowledged, in
  * order, and nothing else: its tree is the model's after so many of the writes that the client had sent.
- *
- * CRASH_ROUNDS=5000 runs more seeds, CRASH_SEED=17 starts at another one. A failure names its seed.
  */
 import { describe, expect, it } from 'vitest';
 import {
@@ -24,10 +22,10 @@ import type { Server } from 'zookeeper-server-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { Draws } from '../../../simulator/src/machine/random.ts';
 import { startServer } from '../../../simulator/src/machine/start-server.ts';
+import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
 
-const ROUNDS = Number(process.env.CRASH_ROUNDS ?? 300);
-const FIRST_SEED = Number(process.env.CRASH_SEED ?? 1);
+const SEEDS = 300;
 const CRASHES = 4;
 const PATHS = 12;
 /** Requests under way at a time. */
@@ -262,21 +260,17 @@ async function connect(
 }
 
 describe('a server that crashes', () => {
-  it(`has every acknowledged write, and a tree of the model, in ${ROUNDS} lives from seed ${FIRST_SEED}`, {
-    tags: ['seeds'],
-    timeout: 3_600_000,
-  }, async () => {
-    let acknowledged = 0;
-    let lost = 0;
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + ROUNDS; seed++) {
-      const life = await live(seed);
-      acknowledged += life.acknowledged;
-      lost += life.lost;
-    }
-    // Otherwise the crashes came at the wrong moments, and nothing was shown.
-    expect(acknowledged).toBeGreaterThan(ROUNDS * 20);
-    expect(lost).toBeGreaterThan(ROUNDS / 10);
-  });
+  it('has every acknowledged write, and a tree of the model', seeded(SEEDS), () =>
+    runSeeds({
+      name: 'has every acknowledged write',
+      file: 'test/simulation/server/crash-recovery.test.ts',
+      seeds: SEEDS,
+      covers: [],
+      // Otherwise the crashes came at the wrong moments, and nothing was shown.
+      exceeds: { acknowledged: 20, lost: 0.1 },
+      run: async (seed) => new Map(Object.entries(await live(seed))),
+    }),
+  );
 });
 
 describe('a server whose disk has refused a sync', () => {

@@ -1,5 +1,5 @@
 /**
- * `npm run sim -- --planted-bugs`: puts bugs into a copy of the sources, one at a time. A checker or a test
+ * `npm run sim -- --planted-bugs`: puts bugs into a copy of the sources, one at a time. A seeded checker
  * must catch each. `docs/internals/simulator.md` describes the options and the data files.
  *
  * Prints a table row for each bug. Exits with 1 if a bug is not caught, or if the code that it changes is gone.
@@ -10,10 +10,9 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { PARTS } from '../../../package/manifests.js';
+import { VITEST } from '../parts.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-/** Relative to the repository's root. */
-export const VITEST = 'node_modules/vitest/vitest.mjs';
 /** The files and folders that the tests need. */
 const COPIED = [...PARTS, 'package', 'test', 'package.json', 'tsconfig.base.json', 'vitest.config.ts'];
 const LEFT_OUT = /(^|[\\/])(node_modules|dist)([\\/]|$)|\.tsbuildinfo$/;
@@ -23,15 +22,14 @@ const CHECKER = /\b([A-E]\d|LIVENESS|[A-Z]{3,}-\d|[HJPR]-[A-Z]+)\b(?=:)/;
 const TIMEOUT_MS = 30 * 60_000;
 
 /** @param {'server' | 'recipes'} area */
-export const readPlantedBugs = (area) =>
+const readPlantedBugs = (area) =>
   JSON.parse(readFileSync(join(root, `test/tools/planted-bugs/${area}.json`), 'utf8')).rows;
 
 /** @returns whether all were caught */
 export async function checkPlantedBugs({ only = '', seed = 1, jobs = availableParallelism() } = {}) {
   const rows = ['server', 'recipes'].flatMap(readPlantedBugs);
   const words = only.toLowerCase().split('|');
-  const wanted = rows.filter((row) => words.some((word) => JSON.stringify(row).toLowerCase().includes(word)));
-  const open = wanted.filter(({ changes }) => changes !== undefined);
+  const open = rows.filter((row) => words.some((word) => JSON.stringify(row).toLowerCase().includes(word)));
   const trees = Array.from({ length: Math.min(jobs, open.length) }, copyTree);
   try {
     const problem = await soundness(trees[0], open);
@@ -47,19 +45,17 @@ export async function checkPlantedBugs({ only = '', seed = 1, jobs = availablePa
       for (let row = open[next++]; row !== undefined; row = open[next++]) {
         const { isCaught, text } = await checkBug(tree, row, seed);
         if (!isCaught) missed++;
-        console.log(`| ${row.row} | ${row.bug} | ${text} | ${limitOf(row)} | ${placeOf(row)} |`);
+        console.log(`| ${row.row} | ${row.bug} | ${text} | ${row.by.seeds} seeds | ${placeOf(row)} |`);
       }
     };
     await Promise.all(trees.map(work));
-    const others = wanted.length - open.length;
-    console.log(`planted bugs: ${open.length - missed} of ${open.length} caught, ${others} not put back`);
+    console.log(`planted bugs: ${open.length - missed} of ${open.length} caught`);
     return missed === 0;
   } finally {
     for (const tree of trees) rmSync(tree, { recursive: true });
   }
 }
 
-const limitOf = ({ by }) => (by.seeds === undefined ? '' : `${by.seeds} seeds`);
 const placeOf = ({ by }) => (by.story === undefined ? by.test : `${by.test}, ${by.story}`);
 
 function copyTree() {
@@ -99,7 +95,7 @@ async function checkBug(tree, { changes, by }, seed) {
     const { failure, cause } = await runTests(tree, by, seed);
     if (cause !== undefined) return { isCaught: false, text: `NOT RUN: ${cause}` };
     if (failure === undefined) return { isCaught: false, text: 'NOT CAUGHT' };
-    return { isCaught: true, text: by.seeds === undefined ? failure.name : checkerOf(failure.text) };
+    return { isCaught: true, text: checkerOf(failure) };
   } finally {
     for (const [path, text] of before) writeFileSync(path, text);
   }
@@ -118,12 +114,13 @@ async function runTests(tree, { test, title, seeds, story }, seed) {
   rmSync(report, { force: true });
   const environment = {
     ...process.env,
-    ...(seeds === undefined ? {} : { SIM_SEED: String(seed), SIM_SEEDS: String(seeds), CRASH_ROUNDS: String(seeds) }),
+    SIM_SEED: String(seed),
+    SIM_SEEDS: String(seeds),
     ...(story === undefined ? {} : { SIM_STORY: story }),
   };
   const parameters = [VITEST, 'run', '--bail=1', '--reporter=json', `--outputFile=${report}`, test];
   // The file's other scenarios would run all their seeds first.
-  if (seeds !== undefined && title !== undefined) parameters.push('-t', title);
+  if (title !== undefined) parameters.push('-t', title);
   const child = spawn(process.execPath, parameters, {
     cwd: tree,
     env: environment,
@@ -140,7 +137,7 @@ async function runTests(tree, { test, title, seeds, story }, seed) {
     if (failed === undefined) continue;
     const text = failed.failureMessages.join('\n');
     // With few seeds, a run may fail only for missing coverage. That does not count as catching the bug.
-    if (seeds === undefined || /seed \d+/.test(text)) return { failure: { name: failed.fullName, text } };
+    if (/seed \d+/.test(text)) return { failure: text };
   }
   return {};
 }
