@@ -11,7 +11,9 @@ export function keepOnlyLines(folder) {
   const maps = readdirSync(toFile(folder), { recursive: true }).filter((path) => path.endsWith('js.map'));
   for (const path of maps.map((each) => `${folder}/${each}`)) {
     const { version, sources, mappings } = JSON.parse(read(path));
-    write(path, JSON.stringify({ version, sources, names: [], mappings: encode(decode(mappings).map(toLines)) }));
+    const lines = decode(mappings).map(toLines);
+    const sourcesContent = toBlanks(sources, lines.flat());
+    write(path, JSON.stringify({ version, sources, sourcesContent, names: [], mappings: encode(lines) }));
   }
 }
 
@@ -21,4 +23,14 @@ function toLines(segments) {
   return segments
     .filter(beginsLine)
     .map(([column, source, line]) => (source === undefined ? [column] : [column, source, line, 0]));
+}
+
+/**
+ * Stands in for each source, with a space in each line that the map names. Vitest and webpack warn of every source that
+ * they can't find. And if Node finds no text in the line of a crash, it prints that of the bundle, which may have 200 KB.
+ */
+function toBlanks(sources, segments) {
+  const texts = sources.map(() => []);
+  for (const [, source, line] of segments) if (source !== undefined) texts[source][line] = ' ';
+  return texts.map((lines) => lines.join('\n') || ' ');
 }

@@ -1,4 +1,5 @@
 /** A program runs after a bundler has shortened its names, and dropped what it takes for unused. */
+import { spawnSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
@@ -37,4 +38,14 @@ describe.each([
     await using server = await TestingServer.start();
     expect(await run(process.execPath, [file, server.connectString], { cwd })).toBe('true,true,true,NoNodeError\n');
   });
+});
+
+it('a minified program that crashes in our code prints its stack, and not its bundle', async () => {
+  const program = "import { LeaderLatch } from 'curator-ts';\nnew LeaderLatch();";
+  const cwd = await write(join(folder, 'minified-crash'), { 'main.js': program });
+  const [command = '', ...words] = ESBUILD;
+  await run(command, [...words, '--sourcemap', '--outfile=out.cjs'], { cwd });
+  const { stderr } = spawnSync(process.execPath, ['--enable-source-maps', 'out.cjs'], { cwd, encoding: 'utf8' });
+  expect(stderr.length).toBeLessThan(5_000);
+  expect(stderr).toMatch(/^ +at .*recipes.src.election.leader-latch\.ts:\d+/m);
 });

@@ -17,7 +17,10 @@ export function expectOnlyWhatRuns(folder: string): void {
   expect(files.filter((file) => /(?<!\.d)\.tsx?$|\.(test|fixture)\.|tsbuildinfo/.test(file))).toEqual([]);
   const maps = files.filter((file) => file.endsWith('.map'));
   expect(maps.length).toBeGreaterThan(10);
-  expect(maps.filter((map) => 'sourcesContent' in JSON.parse(read(map)))).toEqual([]);
+  // Tools warn of a source that is neither a file nor in its map.
+  const isBlank = ({ sources, sourcesContent }: Record<string, string[]>) =>
+    sources?.every((_, at) => /^\s+$/.test(sourcesContent?.[at] ?? ''));
+  expect(maps.filter((map) => !isBlank(JSON.parse(read(map))))).toEqual([]);
   const named = files.flatMap((file) =>
     [...read(file).matchAll(/^\/\/# sourceMappingURL=(.*)/gm)].map(([, map = '']) => join(folder, file, '..', map)),
   );
