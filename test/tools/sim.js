@@ -20,24 +20,26 @@ import { Search } from './search.js';
 /** Far above the seeds of the gate and the full run, and wide enough that two searches hardly ever meet. */
 const NEW_SEEDS = [1_000_000, 500_000_000];
 
-const { values } = parseArgs({
-  options: {
-    seed: { type: 'string' },
-    seeds: { type: 'string' },
-    minutes: { type: 'string' },
-    only: { type: 'string', default: '' },
-    profile: { type: 'string' },
-    'planted-bugs': { type: 'boolean', default: false },
-    'known-bugs': { type: 'boolean', default: false },
-    museum: { type: 'boolean', default: false },
-    jobs: { type: 'string' },
-  },
-});
+const OPTIONS = {
+  seed: { type: 'string' },
+  seeds: { type: 'string' },
+  minutes: { type: 'string' },
+  only: { type: 'string', default: '' },
+  profile: { type: 'string' },
+  'planted-bugs': { type: 'boolean', default: false },
+  'known-bugs': { type: 'boolean', default: false },
+  museum: { type: 'boolean', default: false },
+  jobs: { type: 'string' },
+};
+
+const values = readOptions();
 const { only } = values;
 const [seed, count, jobs = availableParallelism()] = ['seed', 'seeds', 'jobs'].map((option) =>
   numberOf(option, 'a whole number above 0', (value) => Number.isInteger(value) && value > 0),
 );
 const minutes = numberOf('minutes', 'a number above 0, up to 10000', (value) => value > 0 && value <= 10_000);
+if (![undefined, 'quick', 'standard'].includes(values.profile))
+  refuse(`--profile takes quick or standard, not "${values.profile}".`);
 if (values.profile !== undefined) process.env.SIM_PROFILE = values.profile;
 
 process.exitCode = (await passes()) ? 0 : 1;
@@ -70,7 +72,10 @@ async function search() {
 /** Whoever names a kind of server or a length of life gets only that. */
 async function wantedRuns() {
   const all = seededRuns().map((run) => ({ ...run, files: run.files.filter((file) => file.includes(only)) }));
-  if (all[0].files.length === 0) refuse(`No file with "${only}" in its path has a scenario that takes a seed.`);
+  if (all[0].files.length === 0)
+    refuse(
+      `No file with "${only}" in its path calls runSeeds. Fuzzers and property tests draw new cases in each run of Vitest.`,
+    );
   // These simulate the compiled examples.
   if (all[0].files.some((file) => file.startsWith('test/integration/')))
     await import('../../package/build-examples.js');
@@ -82,6 +87,14 @@ async function wantedRuns() {
 function vitest(words, env = {}) {
   const options = { env: { ...process.env, ...env }, stdio: 'inherit' };
   return spawnSync(process.execPath, [VITEST, 'run', ...words], options).status === 0;
+}
+
+function readOptions() {
+  try {
+    return parseArgs({ options: OPTIONS }).values;
+  } catch ({ message }) {
+    return refuse(`${message}\nThe options are: --${Object.keys(OPTIONS).join(', --')}`);
+  }
 }
 
 function numberOf(option, needed, isValid) {
