@@ -233,8 +233,11 @@ async function kubectl(words: string, scope = `-n ${namespace} `): Promise<void>
   const env = { PATH: process.env.PATH, HOME: dirname(cluster.kubeconfig), KUBECONFIG: cluster.kubeconfig };
   // kubectl can wait for ever if a pod is gone, and back under its name, just before the watch begins. Here that takes milliseconds.
   const names = /delete pod (.*)/.exec(words)?.[1].split(' ') ?? [];
+  // A pod that the controller replaces is missing for a moment, also between this look and the command.
+  await expect.poll(async () => Object.keys(await list('pods'))).toEqual(expect.arrayContaining(names));
   const pods = names.length === 0 ? [] : await identities(['pods']);
-  await run('kubectl', `${scope}${words}${names.length === 0 ? '' : ' --wait=false'}`.split(' '), { env });
+  const flags = names.length === 0 ? '' : ' --wait=false --ignore-not-found';
+  await run('kubectl', `${scope}${words}${flags}`.split(' '), { env });
   for (const pod of pods.filter((each) => names.includes(each.split(' ')[0])))
     await expect.poll(() => identities(['pods'])).not.toContain(pod);
 }
