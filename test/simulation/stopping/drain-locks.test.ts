@@ -1,4 +1,4 @@
-/** A drain starts no work under a lock that it is about to interrupt, and clean-up code still gets its locks. */
+/** A drain starts no work behind a holder that it has cut short. Other waiters and clean-up code still get their locks. */
 import { describe, expect, it } from 'vitest';
 import { RetryNTimes } from 'zookeeper-client-ts';
 import { workloadOf } from 'zookeeper-client-ts/internal';
@@ -29,7 +29,7 @@ const LOCKS = {
   },
 };
 
-describe.each(Object.entries(LOCKS))('a drain, with %s,', (_, withLock) => {
+describe.each(Object.entries(LOCKS))('a drain, with %s,', (name, withLock) => {
   async function service() {
     const staged = await stage();
     const { run, sleep } = staged;
@@ -73,6 +73,59 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (_, withLock) => {
     expect(await shutDown()).toBeLessThan(100);
     expect(await run.perform(() => Promise.all(calls))).toEqual(['INTERRUPTED', ...Array(9).fill('CLIENT_CLOSED')]);
     expect(seen).toEqual({ begun: 1, finished: 0 });
+  });
+
+  // The next waiter of these needs more round trips than the release, so the drain is over by then.
+  const handsOverInTime = !/lease|semaphore|list/.test(name);
+  /** Nothing shows how the holder of a handle has ended. */
+  const hasCallback = name !== 'a handle';
+
+  /** Ten calls wait when the drain begins, and `work` starts no earlier. */
+  async function drainWaiters(work, options = {}) {
+    const { run, sleep, shutDown } = await service();
+    const seen = { begun: 0, finished: 0 };
+    const drainBegins = sleep(250);
+    const call = async (held) => {
+      seen.begun++;
+      await drainBegins.then(() => work({ held, sleep, client: run.client }));
+      seen.finished++;
+    };
+    for (let count = 0; count < 10; count++) withLock(run.client, call).catch(() => undefined);
+    const ms = await shutDown(options);
+    await run.runFor(5000);
+    return { ...seen, ms };
+  }
+  const takeInner = (client) => new InterProcessMutex(client, '/inner').using(() => undefined);
+
+  it.each([
+    ['take no signal', ({ sleep }) => sleep(20), true],
+    ['take an inner lock', ({ sleep, client }) => sleep(20).then(() => takeInner(client)), true],
+    ['take their signals, and return', ({ sleep, held }) => held.signal && sleep(20), hasCallback],
+  ])('runs the waiters behind holders that %s', async (_, work, goesOn) => {
+    const count = handsOverInTime && goesOn ? 10 : 1;
+    expect(await drainWaiters(work)).toMatchObject({ begun: count, finished: count });
+  });
+
+  it('starts waiters for a second, and lets the last one finish with its inner lock', async () => {
+    const count = handsOverInTime ? 3 : 1;
+    const work = ({ sleep, client }) => sleep(700).then(() => takeInner(client));
+    expect(await drainWaiters(work)).toMatchObject({ begun: count, finished: count });
+  });
+
+  it('starts no waiter in the last second before the deadline', async () => {
+    const { begun, finished } = await drainWaiters(({ sleep }) => sleep(450), { timeoutMs: 2000 });
+    expect([begun, finished]).toEqual(handsOverInTime ? [4, 4] : [1, 1]);
+  });
+
+  it('interrupts one more holder behind one that returns at its signal', async () => {
+    const { begun, finished, ms } = await drainWaiters(({ held: { signal } }) => signal.aborted || aborted(signal));
+    expect([begun, finished]).toEqual(Array(2).fill(handsOverInTime && hasCallback ? 2 : 1));
+    expect(ms).toBeLessThan(1200);
+  });
+
+  it('starts no waiter whose grant comes while the client closes', async () => {
+    const { begun, finished } = await drainWaiters(({ sleep }) => sleep(hasCallback ? 1300 : 900));
+    expect(begun).toBe(finished);
   });
 
   it('lets the waiters finish that begin while a job runs', async () => {
@@ -155,6 +208,54 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (_, withLock) => {
     await drain();
     await run.perform(request);
     expect(seen.finished).toBe(1);
+  });
+});
+
+describe('a drain, with several locks,', () => {
+  async function drainCalls(start) {
+    const { run, sleep, warnings, drain } = await stage();
+    const seen = { begun: 0, finished: 0 };
+    const request = (name, work) =>
+      lockManager(run.client, '/w').request(name, async (lock) => {
+        seen.begun++;
+        await work(lock);
+        seen.finished++;
+      });
+    start({ request, sleep, client: run.client });
+    await run.runFor(250);
+    const ms = await drain();
+    await run.perform(() => run.client.close());
+    expect([seen.finished, warnings.filter((line) => line.includes('time is up'))]).toEqual([seen.begun, []]);
+    return { count: seen.begun, ms };
+  }
+
+  it('ends loops that keep each other busy, and cuts off none of their rounds', async () => {
+    const { ms } = await drainCalls(({ request, sleep }) => {
+      const loop = (ms) =>
+        request(String(ms), () => sleep(ms)).then(
+          () => loop(ms),
+          () => undefined,
+        );
+      for (const ms of [70, 110, 130]) void loop(ms);
+    });
+    expect(ms).toBeLessThanOrEqual(1500);
+  });
+
+  it('interrupts only one more holder of each, although they clean up at different speeds', async () => {
+    const { count } = await drainCalls(({ request, sleep }) => {
+      for (let call = 0; call < 10; call++) {
+        const work = ({ signal }) => aborted(signal).then(() => sleep(call % 2 ? 50 : 300));
+        request(String(call % 2), work).catch(() => undefined);
+      }
+    });
+    expect(count).toBe(4);
+  });
+
+  it('lets running callbacks take turns at an inner lock whose holders return', async () => {
+    const { count } = await drainCalls(({ request, sleep }) => {
+      for (const name of 'abc') void request(name, () => request('inner', ({ signal }) => signal && sleep(400)));
+    });
+    expect(count).toBe(6);
   });
 });
 

@@ -4,9 +4,10 @@ import { connected } from '../../support/recipes/clients.fixture.ts';
 export const forever = () => new Promise<never>(() => undefined);
 export const aborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEventListener('abort', resolve));
 
-export async function stage() {
+export async function stage(options = {}) {
   const warnings: string[] = [];
   const run = await connected({
+    ...options,
     logger: {
       debug() {},
       info: (line) => line.includes('shutdown') && warnings.push(`info: ${line}`),
