@@ -52,6 +52,7 @@ export {
   type ListenerOf,
   removable,
 } from './events/listenable.ts';
+export { atTurnEnd } from './events/turn-end.ts';
 export { describeFailure, readFailure } from './failure.ts';
 export { toFailureEntry } from './failure-line.ts';
 export { failsAllWrites, isOutage, isRefused, isSessionOver, isTransient } from './failure-table.ts';

@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { closeOnSignals, connect } from 'zookeeper-client-ts';
+import { JobQueue } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
 const recipes = new URL('../../../recipes/dist/index.js', import.meta.url);
@@ -236,6 +237,30 @@ describe('closeOnSignals', () => {
       ${wait}`;
     const result = await stop(closing, 'SIGINT');
     expect([result, logged]).toEqual([{ code: null, endedBy: 'SIGINT', output: 'waiting\n', isAlive: false }, '']);
+  });
+
+  it.each([
+    ['before', 'consume(); closeOnSignals(client);'],
+    ['after', 'closeOnSignals(client); consume();'],
+  ])('uses no attempt if a listener that was added %s it ends a stream', async (_, start) => {
+    const closing = `
+      const { firstValueFrom, fromEvent, takeUntil } = await import('rxjs');
+      const { messages$ } = await import('${new URL('rx.js', recipes)}');
+      const queue = new recipes.JobQueue(client, '/jobs', { partitions: 1 });
+      await queue.add('a', { id: 'a', attempts: 1 });
+      for (let freeExits = 2; freeExits > 0; freeExits--) await firstValueFrom(messages$(queue));
+      await new Promise((resolve) => {
+        const consume = () => messages$(queue).pipe(takeUntil(fromEvent(process, 'SIGTERM'))).subscribe(resolve);
+        ${start}
+      });
+      setInterval(() => client.lifecycle === 'STOPPED' && client.close().then(() => process.exit()), 20);`;
+    await stop(closing, 'SIGTERM');
+    await using client = await connect(server.connectString);
+    expect(await new JobQueue(client, '/jobs').getJob('a')).toMatchObject({
+      state: 'waiting',
+      attempts: 0,
+      crashes: 0,
+    });
   });
 
   it('undoes one call and keeps the other', async () => {

@@ -1,5 +1,22 @@
 /** Jobs and messages that a loop or a stream leaves unsettled, in each kind of queue. */
-import { catchError, concatMap, EMPTY, fromEvent, lastValueFrom, mergeMap, retry, take, takeUntil } from 'rxjs';
+import { Readable } from 'node:stream';
+import {
+  catchError,
+  concatMap,
+  EMPTY,
+  firstValueFrom,
+  from,
+  fromEvent,
+  lastValueFrom,
+  map,
+  mergeMap,
+  retry,
+  Subject,
+  share,
+  switchMap,
+  take,
+  takeUntil,
+} from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { DistributedQueue, JobQueue, string } from 'zookeeper-recipes-ts';
 import { messages$ } from 'zookeeper-recipes-ts/rx';
@@ -44,6 +61,33 @@ const WAYS = Object.entries({
   mergeMap: merged,
   concatMap: (queue, options, handle) => lastValueFrom(messages$(queue, options).pipe(concatMap(handle))),
   retry: (queue, options, handle) => lastValueFrom(messages$(queue, options).pipe(mergeMap(handle), retry(9))),
+});
+
+const breakAtOnce = async (items) => {
+  for await (const _ of items) break;
+};
+/** Each leaves an item that has not failed. */
+const HARMLESS_EXITS = Object.entries({
+  'a break at the top of a loop': (queue, options) => breakAtOnce(queue.consume(options)),
+  'a break behind a generator': (queue, options) =>
+    breakAtOnce(
+      (async function* () {
+        for await (const item of queue.consume(options)) yield await item;
+      })(),
+    ),
+  'a break behind Readable.from': (queue, options) => breakAtOnce(Readable.from(queue.consume(options))),
+  firstValueFrom: (queue, options) => firstValueFrom(messages$(queue, options)),
+  takeUntil: (queue, options, sleep) =>
+    messages$(queue, options)
+      .pipe(takeUntil(from(sleep(200))))
+      .forEach(ignore),
+  async switchMap(queue, options, sleep) {
+    const isLeading = new Subject();
+    isLeading.pipe(switchMap((leads) => (leads ? messages$(queue, options) : EMPTY))).subscribe();
+    isLeading.next(true);
+    await sleep(200);
+    isLeading.next(false);
+  },
 });
 
 async function setUp(kind, values = ['a', 'bad', 'b', 'c', 'd'], workMs = 200) {
@@ -97,6 +141,52 @@ describe.each(KINDS)('%s', (_, kind) => {
     await supervise(() => loop(queue, kind.attempts(3), handle));
     expect(thrown).toHaveLength(3);
     expect(lines.filter((line) => /\/queue failed.*ended without settling it/s.test(line))).toHaveLength(3);
+  });
+
+  it.each(HARMLESS_EXITS)('the first two exits are free with %s, and the third is not', async (_, leave) => {
+    for (const limit of [kind.attempts(1), { maxCrashes: 1 }]) {
+      const { run, queue, sleep, failed, lines } = await setUp(kind, ['a']);
+      const seen: unknown[] = [];
+      for (let count = 0; count < 3; count++) {
+        await run.perform(() => leave(queue, limit, sleep));
+        await run.runFor(100);
+        seen.push([await failed(), lines.some((line) => /settl/.test(line))]);
+      }
+      expect(seen).toEqual([
+        [[], false],
+        [[], false],
+        [['a'], true],
+      ]);
+    }
+  });
+
+  it.each([
+    ['a loop that has waited', (queue, options, sleep) => loop(queue, options, () => sleep(0).then(JSON.parse))],
+    [
+      'a stream that throws at once',
+      (queue, options) => messages$(queue, options).pipe(map(JSON.parse)).forEach(ignore),
+    ],
+  ])('the first exit counts for %s', async (_, leave) => {
+    const { run, queue, sleep, failed } = await setUp(kind, ['a']);
+    await run.perform(() => leave(queue, kind.attempts(1), sleep).catch(ignore));
+    await run.runFor(100);
+    expect(await failed()).toEqual(['a']);
+  });
+
+  it('a free exit makes no other one wait', async () => {
+    const { run, queue, peek, lines } = await setUp(kind, GOOD);
+    const options = { ...kind.attempts(1), ...kind.atOnce(4) };
+    expect([await peek(options), await peek(options)]).toEqual(['a', 'a']);
+    const seen: string[] = [];
+    messages$(queue, options).subscribe((item) => seen.push(textOf(item)));
+    await run.runFor(200);
+    expect([seen.sort(), lines.filter((line) => /settl/.test(line))]).toEqual([GOOD, []]);
+  });
+
+  it('only the bad one fails behind share, which hides the error', async () => {
+    const { queue, handle, supervise, outcome, thrown } = await setUp(kind);
+    await supervise(() => lastValueFrom(messages$(queue, kind.attempts(1)).pipe(share(), concatMap(handle))));
+    expect([thrown.length, await outcome()]).toEqual([3, { done: GOOD, failed: ['bad'] }]);
   });
 
   it('long work beside the bad one does not fail', async () => {
@@ -239,6 +329,22 @@ describe.each(KINDS)('%s', (_, kind) => {
   });
 });
 
+describe('a stream of jobs that ends right after its queue was closed', () => {
+  it.each([[{}], [jobs.attempts(1)]])('lets the others pass a bad job behind share, with %o', async (options) => {
+    const { run, handle, supervise, outcome } = await setUp(jobs);
+    await supervise(
+      () =>
+        new Promise((resolve) => {
+          const queue = jobs.open(run.client);
+          messages$(queue, options)
+            .pipe(share(), concatMap(handle))
+            .subscribe({ error: () => resolve(queue.close()) });
+        }),
+    );
+    expect(await outcome()).toEqual({ done: GOOD, failed: [] });
+  });
+});
+
 describe('without a limit', () => {
   it.each(WAYS)('a bad job lets the others pass, also as the most urgent one, with %s', async (_, way) => {
     const { run, queue, handle, supervise, outcome } = await setUp(jobs, GOOD);
@@ -260,7 +366,7 @@ describe('without a limit', () => {
     const { run, queue, peek, failed } = await setUp(jobs, []);
     const deadLetters = new JobQueue(run.client, '/dead', { partitions: 1 });
     await run.perform(() => queue.add('a', { id: 'a', attempts: 1 }));
-    await peek({ deadLetters });
+    for (let count = 0; count < 3; count++) await peek({ deadLetters });
     expect([await failed(), await run.perform(() => deadLetters.counts())]).toMatchObject([['a'], { waiting: 1 }]);
   });
 });

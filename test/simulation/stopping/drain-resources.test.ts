@@ -3,7 +3,7 @@ import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { workloadOf } from 'zookeeper-client-ts/internal';
 import { DistributedQueue, JobQueue, string } from 'zookeeper-recipes-ts';
-import { watchJob$ } from 'zookeeper-recipes-ts/rx';
+import { messages$, watchJob$ } from 'zookeeper-recipes-ts/rx';
 import { stage } from './drain.fixture.ts';
 
 const jobsOf = (client, path = '/jobs') => new JobQueue(client, path, { partitions: 1 });
@@ -118,6 +118,53 @@ describe('a shutdown', () => {
       await expect(later.result({ timeoutMs: 3000 })).rejects.toMatchObject({ code: 'OPERATION_TIMEOUT' });
     });
     expect(started).toEqual([]);
+  });
+
+  it.each([
+    ['one read', [500]],
+    ['reads that have ended', [0, 100, 200]],
+  ])('starts no job for %s of a job that is not yet due', async (_, times) => {
+    const { jobs, sleep, started, shutDown } = await service();
+    await shutDown(async () => {
+      const [{ id }] = await jobs.addBulk([{ data: 'a', delayMs: 2000 }, { data: 'b' }]);
+      await Promise.all([sleep(9000), ...times.map((ms) => sleep(ms).then(() => jobs.getJob(id)))]);
+    });
+    expect(started).toEqual([]);
+  });
+
+  it.each([
+    ['one read', 1, 0],
+    ['reads, until they end', 20, 3],
+  ])('works towards a job deep in the backlog only for repeated reads: %s', async (_, reads, count) => {
+    const { jobs, sleep, started, shutDown } = await service();
+    await shutDown(async () => {
+      const added = await jobs.addBulk([...'abcdefghij'].map((data) => ({ data })));
+      for (let read = 0; read < reads; read++) await jobs.getJob(added[9].id).then(() => sleep(100));
+      await sleep(9000);
+    });
+    expect(started).toHaveLength(count);
+  });
+
+  it('serves a poller that reads every 3 s', async () => {
+    const { jobs, sleep, shutDown } = await service();
+    const seconds = await shutDown(async () => {
+      const { id } = await jobs.add('a');
+      while ((await jobs.getJob(id)).state !== 'done') await sleep(3000);
+    });
+    expect(seconds).toBe(6);
+  });
+
+  it.each([
+    ['a callback', (queue, take) => queue.onMessage(take, { delivery: 'at-most-once' })],
+    ['a stream', (queue, take) => messages$(queue, { delivery: 'at-most-once' }).subscribe(take)],
+  ])('never lets %s take a message that a kill would lose', async (_, start) => {
+    const { run, sleep, shutDown } = await service();
+    const queue = new DistributedQueue(run.client, '/queue', { serializer: string });
+    const taken = [];
+    start(queue, (message) => taken.push(message));
+    await run.runFor(100);
+    await shutDown(() => queue.put('a').then(() => sleep(28_000)));
+    expect([taken, run.childrenAt('/queue').length]).toEqual([[], 1]);
   });
 
   it('delivers a message after 20 s for a resource that waits for it', async () => {

@@ -91,6 +91,8 @@ const machine = [
   /^recipes\/src\/telemetry\/(diagnostics|subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
   /^client\/src\/async-scopes\.ts$/,
+  // nextTick: the end of the present event. It depends on no time.
+  /^client\/src\/events\/turn-end\.ts$/,
   // Kerberos libraries are asynchronous, and nonces must be unpredictable.
   /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/login-options)\.ts$/,
   // createRequire: a bundle looks for a Prometheus package beside the program.

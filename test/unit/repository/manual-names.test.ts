@@ -34,7 +34,7 @@ describe('each name exists in the sources', () => {
   /** Names of other software, and a file name with a placeholder. */
   const FOREIGN = new Set([
     ...['codeSplitting', 'rolldownOptions', 'isolatedModules', 'enableShutdownHooks'],
-    ...['concatMap', 'fromEvent', 'bufferTime', 'bufferCount'],
+    ...['concatMap', 'fromEvent', 'takeUntil', 'bufferTime', 'bufferCount'],
     ...['preStop', 'authorityKeyIdentifier', 'disabledAlgorithms', 'choppedN'],
   ]);
 

@@ -68,6 +68,15 @@ describe('our notes after the items', () => {
     expect(decodeNotes(encodeItems([], { [key]: notes[key] }))).toEqual({ ...NO_NOTES, [key]: notes[key] });
   });
 
+  it.each([
+    [{ trials: 4 }, '06'],
+    [{ peeks: 2 }, '12'],
+    [{ trials: 1, peeks: 1 }, '0b'],
+  ])('keep the exits %o in the place of the run', (exits, byte) => {
+    const bytes = hex(`00010001 02  05 00000000 ${byte}`);
+    expect([Buffer.from(encodeItems([], exits)), decodeNotes(bytes)]).toEqual([bytes, { ...NO_NOTES, ...exits }]);
+  });
+
   it('count for nothing if one is cut off', () => {
     for (const length of [10, 20, 25, 30]) expect(decodeNotes(stored.subarray(0, length))).toBe(NO_NOTES);
   });

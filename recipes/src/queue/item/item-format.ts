@@ -7,7 +7,8 @@
  *     ( 03  failed: int32  retryAt: int64 )?   ours: `Attempts`
  *     ( 04  length: int32  id: UTF-8 )?        ours: see `stored-ids.ts`
  *     ( 05  count: int32  run: int8 )?         ours: `Crashes`; the run is 0 for none, 1 shared, 2 alone.
- *                                              Without a run, 2 + `trials` stands there, which 0.2.0 reads as none
+ *                                              Without a run, 2 + `trials` + 8 × `peeks` stands there. 0.2.0 reads
+ *                                              that as none, and 0.3.0 as trials, which it keeps
  *
  * One item `hey` is `00 01 00 01 01 00 00 00 03 68 65 79 02`. All numbers are big-endian.
  */
@@ -25,6 +26,8 @@ const ATTEMPTS_BYTES = 13;
 const CRASHES_BYTES = 6;
 const RUNS = ['none', 'shared', 'alone'] as const;
 const LAST_RUN = RUNS.length - 1;
+/** An item has fewer trials than this. */
+const PEEK_UNIT = 8;
 
 /** What we store after the end, where Curator does not look. */
 export interface ItemNotes {
@@ -33,15 +36,18 @@ export interface ItemNotes {
   readonly crashes: Crashes;
   /** See `work/left-items.ts`. */
   readonly trials?: number | undefined;
+  /** Only the free exits under a limit. */
+  readonly peeks?: number | undefined;
 }
 
 export const NO_NOTES: ItemNotes = { attempts: NO_ATTEMPTS, id: undefined, crashes: NO_CRASHES };
 
 /** The data of a znode that holds these items. */
 export function encodeItems(payloads: readonly Uint8Array[], notes: Partial<ItemNotes> = NO_NOTES): Uint8Array {
-  const { attempts = NO_ATTEMPTS, crashes = NO_CRASHES, trials = 0 } = notes;
+  const { attempts = NO_ATTEMPTS, crashes = NO_CRASHES, trials = 0, peeks = 0 } = notes;
   const id = notes.id === undefined ? undefined : Buffer.from(notes.id);
-  const run = crashes.run === 'none' && trials > 0 ? LAST_RUN + trials : RUNS.indexOf(crashes.run);
+  const exits = trials + PEEK_UNIT * peeks;
+  const run = crashes.run === 'none' && exits > 0 ? LAST_RUN + exits : RUNS.indexOf(crashes.run);
   const hasCrashes = crashes.count > 0 || run > 0;
   const attemptsAt = payloads.reduce((sum, { length }) => sum + ITEM_HEADER_BYTES + length, 5);
   const idAt = attemptsAt + (attempts.failed > 0 ? ATTEMPTS_BYTES : 0);
@@ -90,7 +96,7 @@ export function decodeNotes(data: Uint8Array): ItemNotes {
   if (at === data.length) return NO_NOTES;
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   const isNext = (tag: number, size: number) => bytes[at] === tag && at + size <= bytes.length;
-  let { attempts, id, crashes, trials } = NO_NOTES;
+  let { attempts, id, crashes, trials, peeks } = NO_NOTES;
   if (isNext(ATTEMPTS, ATTEMPTS_BYTES) && bytes.readInt32BE(at + 1) > 0) {
     attempts = { failed: bytes.readInt32BE(at + 1), retryAt: Number(bytes.readBigInt64BE(at + 5)) };
     at += ATTEMPTS_BYTES;
@@ -103,10 +109,12 @@ export function decodeNotes(data: Uint8Array): ItemNotes {
   if (isNext(CRASHES, CRASHES_BYTES) && bytes.readInt32BE(at + 1) >= 0) {
     const run = bytes.readUInt8(at + 5);
     crashes = { count: bytes.readInt32BE(at + 1), run: RUNS[run] ?? 'none' };
-    if (run > LAST_RUN) trials = run - LAST_RUN;
+    const exits = Math.max(run - LAST_RUN, 0);
+    trials = exits % PEEK_UNIT || undefined;
+    peeks = Math.floor(exits / PEEK_UNIT) || undefined;
     at += CRASHES_BYTES;
   }
-  return at === bytes.length ? { attempts, id, crashes, trials } : NO_NOTES;
+  return at === bytes.length ? { attempts, id, crashes, trials, peeks } : NO_NOTES;
 }
 
 function decode(data: Uint8Array): { readonly payloads: Uint8Array[]; readonly end: number } {
