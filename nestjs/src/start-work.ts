@@ -75,8 +75,11 @@ function startWorker(client: CuratorFramework, decorated: Decorated, role: RoleO
   );
 }
 
+/** A method that releases at once takes turns with the other instances, so the pause of `lead` must not grow. */
+const FIXED_PAUSE = Symbol.for('curator-ts.fixed-pause');
+
 function elect(client: CuratorFramework, path: string, decorated: Decorated, role: RoleOf<'leader'>): LeaderHandle {
   // With an empty id, the znode has the client's default data, or else `host:pid`.
-  const options = { ...role.options, id: role.options.id ?? '' };
+  const options = { ...role.options, id: role.options.id ?? '', [FIXED_PAUSE]: true };
   return lead(client, path, (leadership) => decorated.call(role, leadership), options);
 }

@@ -540,6 +540,13 @@ describe('@Leader', () => {
   };
   const participants = async () => (await admin.getChildren('/leaders/relay')).length;
 
+  it('leads again and again if its method releases at once', async () => {
+    await leaderThat('a', (leadership) => leadership.release());
+    // With a pause that doubles, these rounds would take minutes.
+    await until(() => events.length >= 30);
+    expect(trouble()).toEqual([]);
+  });
+
   it('leads on after its method has returned, until its application closes', async () => {
     const first = await leaderThat('a', () => undefined);
     await until(() => events.length > 0);

@@ -11,6 +11,7 @@ import { keysOf, ShardOwners, untilSignal } from '../../support/recipes/shard-ow
 const PATH = '/tenants';
 const KEYS = keysOf(12);
 const EVEN = { even: true };
+const SLOW = { settleMs: 8000 };
 const SETTLED_MS = 800;
 
 type Work = (key: string, ownership: Ownership) => unknown;
@@ -117,6 +118,26 @@ describe('the keys', () => {
     expect(owners.keysOf('a')).toEqual(['y']);
     await settle();
     expect([owners.keysOf('a'), owners.starts]).toEqual([['y', 'z'], 3]);
+  });
+
+  it.each([
+    ['start nowhere else if all instances remove them', true],
+    ['move after the settling time if only their owner removes them', false],
+  ])('%s, seconds apart', async (_, allRemove) => {
+    const { run, owners, start } = await stage();
+    const [a, b, c] = [await start('a', SLOW), await start('b', SLOW), await start('c', SLOW)];
+    await run.runFor(9000);
+    const finished = owners.keysOf('a');
+    const rest = KEYS.filter((key) => !finished.includes(key));
+    const restarted = () => finished.filter((key) => owners.running.has(key));
+    await run.perform(() => a.setKeys(rest));
+    for (const other of [b, c]) {
+      await run.runFor(3500);
+      expect(restarted()).toEqual([]);
+      if (allRemove) await run.performElsewhere(() => other.setKeys(rest));
+    }
+    await run.runFor(1500);
+    expect([finished.length > 0, restarted()]).toEqual([true, allRemove ? [] : finished]);
   });
 
   it('start again only after their work has returned, if they come back while it stops', async () => {

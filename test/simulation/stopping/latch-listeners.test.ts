@@ -15,8 +15,8 @@ async function sleepAsNodeDoes(signal) {
 }
 
 describe('a latch whose leader listener outlasts the leadership', () => {
-  async function lead(listener) {
-    const { run, errors, sleep, now } = await stage();
+  async function lead(listener, options = {}) {
+    const { run, errors, sleep, now } = await stage(options);
     const latch = new LeaderLatch(run.client, '/w');
     const events: string[] = [];
     const zero = now();
@@ -83,9 +83,12 @@ describe('a latch whose leader listener outlasts the leadership', () => {
   });
 
   describe('after a lost connection', () => {
-    async function lose(first, { isAlone = false, afterMs = 0 } = {}) {
+    async function lose(first, { isAlone = false, afterMs = 0, options = {} } = {}) {
       let calls = 0;
-      const { run, second, leadership, events } = await lead((given) => (calls++ ? given.note('again') : first(given)));
+      const { run, second, leadership, events } = await lead(
+        (given) => (calls++ ? given.note('again') : first(given)),
+        options,
+      );
       if (isAlone) await run.performElsewhere(() => second.close());
       await run.runFor(afterMs);
       await run.perform(async () => leadership.end('SUSPENDED'));
@@ -102,6 +105,16 @@ describe('a latch whose leader listener outlasts the leadership', () => {
       ['hasLeadership', ({ latch }) => latch.hasLeadership],
     ])('leads again after 4 s if it sleeps in a loop that asks %s', async (_, goesOn) => {
       expect(await lose(loop(goesOn))).toEqual(['notLeader 1000', 'again 5000']);
+    });
+
+    it.each([
+      ['its signal', 16_000, 16_000, ({ leadership }) => !leadership.signal.aborted],
+      ['nothing', 16_000, 16_000, () => true],
+      ['its signal', 600_000, 26_000, ({ leadership }) => !leadership.signal.aborted],
+    ])('waits under the policy lease for one that asks %s before a batch of %i ms', async (_, ms, at, goesOn) => {
+      const options = { connectionStateErrorPolicy: 'lease' };
+      const events = await lose((given) => goesOn(given) && given.sleep(ms), { options });
+      expect(events.filter((event) => !event.startsWith('notLeader'))).toEqual([`again ${at}`]);
     });
 
     it('has a leader after 4 s if it sleeps in a loop that asks a flag of its own', async () => {

@@ -10,6 +10,7 @@
 import {
   type Clock,
   type ConnectionState,
+  type ConnectionStateErrorPolicy,
   CuratorFramework,
   type Logger,
   RetryNTimes,
@@ -93,6 +94,8 @@ export interface ClientWorldOptions {
   /** Names, addresses and an old server in the way, drawn from the seed. */
   readonly hasSurroundings?: boolean | undefined;
   readonly zookeeperCompatibility?: ZookeeperCompatibility | undefined;
+  /** Of the first client. */
+  readonly connectionStateErrorPolicy?: ConnectionStateErrorPolicy | undefined;
 }
 
 export class ClientWorld {
@@ -120,6 +123,7 @@ export class ClientWorld {
     faults,
     logger,
     hasSurroundings = false,
+    connectionStateErrorPolicy = 'standard',
     zookeeperCompatibility = 'LATEST',
   }: ClientWorldOptions) {
     // It is the faults that cut messages here.
@@ -145,6 +149,7 @@ export class ClientWorld {
     this.client = (logger ? builder(SESSION_TIMEOUT_MS).logger(logger) : builder(SESSION_TIMEOUT_MS))
       .retryPolicy(retry)
       .zookeeperCompatibility(zookeeperCompatibility)
+      .connectionStateErrorPolicy(connectionStateErrorPolicy)
       .ports({ clock: this.#clock, transport: hasSurroundings ? this.surroundings : this.wire, random })
       .build();
     this.client.on('state', (state) => this.states.push(state));

@@ -6,7 +6,8 @@ import { ExponentialBackoffRetry, type RetryPolicy } from 'zookeeper-client-ts';
 import { ClientWorld, type ClientWorldOptions } from '../client/client-world.fixture.ts';
 import type { MessageFault } from '../simulator/message-faults.ts';
 
-export interface ConnectedOptions extends Pick<ClientWorldOptions, 'zookeeperCompatibility' | 'logger' | 'hasOffers'> {
+export interface ConnectedOptions
+  extends Pick<ClientWorldOptions, 'zookeeperCompatibility' | 'logger' | 'hasOffers' | 'connectionStateErrorPolicy'> {
   /** What goes wrong for the first client. More may be added while it runs. */
   readonly faults?: readonly MessageFault[];
   /** Of the first client. Default: one that is patient enough for any fault. */
