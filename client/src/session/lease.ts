@@ -28,7 +28,7 @@ interface LeaseOptions {
 const NEVER = Number.NEGATIVE_INFINITY;
 
 export class Lease {
-  /** The requested timeout, replaced by the granted one when a server answers. */
+  /** The requested timeout, replaced by the granted one when a server answers. Resuming never raises it. */
   timeoutMs: number;
   readonly #options: LeaseOptions;
   readonly #clock: LeaseClock;

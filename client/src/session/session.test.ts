@@ -634,6 +634,69 @@ describe('leaseEnd', () => {
   });
 });
 
+describe('the timeout, when the limits of the servers differ or change', () => {
+  const KEY = { id: SESSION_ID, password: PASSWORD };
+  const askedMsOf = ({ link }: FakeMachine) =>
+    connectRequest.read(new JuteReader(Buffer.concat(link.writes).subarray(4))).timeoutMs;
+  const reconnect = (machine: FakeMachine) => {
+    machine.link.fail();
+    machine.advance(100);
+  };
+
+  // The program asks for 30 s. Each column is one handshake, and all times are seconds.
+  test.each([
+    { what: 'a raised maximum', asks: [30, 8], grants: [8, 8], counts: [8, 8] },
+    { what: 'a raised minimum', asks: [30, 30, 30], grants: [30, 50, 50], counts: [30, 30, 30] },
+    { what: 'a lowered minimum', asks: [30, 50], grants: [50, 50], counts: [50, 50] },
+    { what: 'limits that fall and rise', asks: [30, 30, 8], grants: [30, 8, 20], counts: [30, 8, 8] },
+    { what: 'a given id and password', session: KEY, asks: [30, 40], grants: [40, 50], counts: [40, 40] },
+  ])('does not rise with $what', ({ session: given, asks, grants, counts }) => {
+    const { machine, session } = startSession({ session: given });
+    const seen = grants.map((seconds) => {
+      machine.link.accept({ timeoutMs: seconds * 1000 });
+      const times = [askedMsOf(machine), session.timeoutMs, session.leaseEnd - machine.now];
+      reconnect(machine);
+      return times.map((ms) => ms / 1000);
+    });
+    expect(seen).toEqual(asks.map((asked, index) => [asked, counts[index], counts[index]]));
+  });
+
+  test('sets the pace of the pings, although more was granted', () => {
+    const { machine } = startSession();
+    machine.link.accept({ timeoutMs: 3000 });
+    reconnect(machine);
+    machine.link.accept({ timeoutMs: 30_000 });
+    machine.advance(1000);
+    expect(machine.link.requests.map(({ type }) => type)).toEqual([OpCode.ping]);
+  });
+
+  test('does not rise after a visit to a read-only server', () => {
+    const { machine, session } = startSession({ canBeReadOnly: true });
+    machine.link.accept({ timeoutMs: 8000 });
+    for (const readOnly of [true, false]) {
+      reconnect(machine);
+      machine.link.accept({ timeoutMs: 20_000, readOnly });
+      expect([session.state, session.timeoutMs]).toEqual([readOnly ? 'CONNECTED_READ_ONLY' : 'CONNECTED', 8000]);
+    }
+  });
+
+  test("is whole in the session that replaces a read-only server's", () => {
+    const { machine, session } = startSession({ canBeReadOnly: true });
+    machine.link.accept({ timeoutMs: 8000, readOnly: true, sessionId: toSessionId(7n) });
+    reconnect(machine);
+    machine.link.accept();
+    expect([askedMsOf(machine), session.timeoutMs]).toEqual([30_000, 30_000]);
+  });
+
+  test('is whole in the session that follows a former one', () => {
+    const { machine, session } = startSession({ former: KEY });
+    machine.link.accept({ timeoutMs: 8000 });
+    machine.link.receive(replied(1));
+    machine.link.accept({ sessionId: toSessionId(7n) });
+    expect([askedMsOf(machine), session.timeoutMs]).toEqual([30_000, 30_000]);
+  });
+});
+
 describe('reconnecting', () => {
   test('tries the hosts in turn, and pauses a second more before the first one again', () => {
     const { machine } = startSession({ hosts: THREE_HOSTS });
