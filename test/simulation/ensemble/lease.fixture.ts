@@ -27,6 +27,23 @@ export const CUTS = [
   "the holder's server, while the others restart",
 ] as const;
 
+/** What an operator does while the holder's session lives, by the lines of zoo.cfg before and after each rolling restart. */
+const LIMIT_CHANGES = {
+  'maximum raised': (shortMs: number, longMs: number) => ({
+    askedMs: longMs,
+    steps: [[`maxSessionTimeout=${shortMs}`], [`maxSessionTimeout=${longMs}`]],
+  }),
+  'minimum raised': (shortMs: number, longMs: number) => ({
+    askedMs: shortMs,
+    steps: [[], [`minSessionTimeout=${longMs}`, `maxSessionTimeout=${longMs}`]],
+  }),
+  'maximum lowered, and raised higher': (shortMs: number, longMs: number) => ({
+    askedMs: longMs,
+    steps: [1.5 * shortMs, shortMs, longMs].map((ms) => [`maxSessionTimeout=${ms}`]),
+  }),
+};
+export const LIMITS = Object.keys(LIMIT_CHANGES);
+
 export interface LeaseRunOptions {
   readonly programOf?: (name: string) => ServerProgram | undefined;
   /** One of these happens. Default: {@link CUTS}. */
@@ -37,6 +54,8 @@ export interface LeaseRunOptions {
   readonly hasObserverMaster?: boolean;
   /** The servers may end a session before its lease, so an abort needs no cause. */
   readonly isHarmful?: boolean;
+  /** The servers restart with other limits for the timeout, after the holder has connected and before it acquires. */
+  readonly changesLimits?: boolean;
 }
 
 export const TWO_HOLDERS = 'L1: two holders';
@@ -59,6 +78,9 @@ export class LeaseRun {
   readonly #harm: Harm;
   readonly #grants: Ownership[] = [];
   #acknowledgedVersion = 0;
+  /** The lines of zoo.cfg that limit the timeout, for servers that start from now on. */
+  #limits: readonly string[] = [];
+  #mayAcquire = true;
   /** The servers that are cut off: undefined before the cut, and empty after the heal. */
   #cutOff: readonly string[] | undefined;
 
@@ -80,6 +102,8 @@ export class LeaseRun {
 
   async run(): Promise<ReadonlyMap<string, number>> {
     const [world, ensemble] = [this.#world, this.#ensemble];
+    const change = this.#options.changesLimits ? this.#drawChange() : undefined;
+    this.#limits = change?.steps[0] ?? [];
     this.#start(ensemble.names);
     await ensemble.settle();
     const { home: wanted, cuts = CUTS } = this.#options;
@@ -89,7 +113,9 @@ export class LeaseRun {
     const majority = ensemble.names.filter((name) => !minority.includes(name));
     this.#mark(`policy ${this.#policy}`);
     this.#mark(`held through the ${ensemble.server(home).view().mode}`);
-    this.#contend('holder', minority.length > 1 && this.#random.next() < 0.5 ? minority : [home]);
+    const servers = minority.length > 1 && this.#random.next() < 0.5 ? minority : [home];
+    const holder = this.#contend('holder', servers, change?.askedMs);
+    if (change !== undefined) await this.#changeLimits(holder, change);
     await this.#runUntil(() => this.#grants.length === 1);
     this.#contend('rival', majority);
     this.#writeAndRead(majority, home);
@@ -99,7 +125,7 @@ export class LeaseRun {
       return this.marks;
     }
     this.#cut(cut, minority, majority);
-    const limitMs = 2 * this.#timeoutMs + 6 * SYNC_LIMIT * this.#tickMs;
+    const limitMs = 2 * (change?.longMs ?? this.#timeoutMs) + 6 * SYNC_LIMIT * this.#tickMs;
     if (this.#random.next() < 0.25) {
       // Old pings, answers and grants arrive now.
       await this.#runFor(this.#between(0, this.#timeoutMs + 3 * this.#tickMs));
@@ -112,6 +138,31 @@ export class LeaseRun {
       this.#mark('handed over');
     }
     return this.marks;
+  }
+
+  /** The short timeout outlasts most restarts. The long one outlasts the short one and an election. */
+  #drawChange() {
+    const [name, toChange] = this.#pick(Object.entries(LIMIT_CHANGES));
+    const shortMs = this.#pick([8, 12]) * this.#tickMs;
+    const longMs = this.#pick([3, 5]) * shortMs;
+    return { name, longMs, ...toChange(shortMs, longMs) };
+  }
+
+  async #changeLimits(holder: CuratorFramework, { name, steps }: { name: string; steps: string[][] }): Promise<void> {
+    this.#mayAcquire = false;
+    await this.#runUntil(() => holder.connected);
+    const { sessionId } = holder;
+    for (const limits of steps.slice(1)) {
+      this.#limits = limits;
+      for (const server of this.#ensemble.names) {
+        this.#start([server]);
+        await this.#ensemble.settle();
+        await this.#runFor(this.#tickMs);
+        await this.#runUntil(() => holder.connected);
+      }
+    }
+    this.#mark(holder.sessionId === sessionId ? name : 'new session after the restarts');
+    this.#mayAcquire = true;
   }
 
   #runUntil(condition: () => boolean, limit: { readonly withinMs?: number } = {}): Promise<void> {
@@ -142,7 +193,7 @@ export class LeaseRun {
   }
 
   #start(names: readonly string[]): void {
-    const zooCfg = this.#options.hasObserverMaster ? ['observerMasterPort=2191'] : [];
+    const zooCfg = [...(this.#options.hasObserverMaster ? ['observerMasterPort=2191'] : []), ...this.#limits];
     for (const name of names)
       this.#ensemble.start(name, { program: this.#options.programOf?.(name), clock: this.#clock(), zooCfg });
   }
@@ -177,10 +228,11 @@ export class LeaseRun {
   }
 
   /** Acquires the mutex and keeps it. Some holders are busy, and so renew their sessions up to the last moment. */
-  #contend(name: string, servers: readonly string[]): void {
+  #contend(name: string, servers: readonly string[], timeoutMs = this.#timeoutMs): CuratorFramework {
     const isBusy = this.#random.next() < 0.5;
     let held: Ownership | undefined;
-    this.#repeat(name, servers, this.#timeoutMs, this.#tickMs / 5, async (client, party) => {
+    return this.#repeat(name, servers, timeoutMs, this.#tickMs / 5, async (client, party) => {
+      if (!this.#mayAcquire) return;
       if (held === undefined) {
         held = await new InterProcessMutex(client, '/lock').acquire();
         if (this.#grants.some((other) => other.isHeld())) this.#mark(TWO_HOLDERS);
@@ -190,10 +242,13 @@ export class LeaseRun {
     });
   }
 
-  /** In a mixed ensemble, the rival's promise depends on the members that are left. */
+  /**
+   * In a mixed ensemble, the rival's promise depends on the members that are left. The checks of harm count the latest
+   * grant, which may be more than a client can rely on once the limits have changed.
+   */
   #isJudged(contender: string): boolean {
-    const { programOf, isHarmful } = this.#options;
-    return !isHarmful && (contender === 'holder' || programOf === undefined);
+    const { programOf, isHarmful, changesLimits } = this.#options;
+    return !isHarmful && !changesLimits && (contender === 'holder' || programOf === undefined);
   }
 
   #writeAndRead(majority: readonly string[], home: string): void {
@@ -217,7 +272,7 @@ export class LeaseRun {
     timeoutMs: number,
     pauseMs: number,
     step: (client: CuratorFramework, party: Party) => Promise<void>,
-  ): void {
+  ): CuratorFramework {
     const process: Process = this.#world.spawn(name, { usesPromises: true, clock: this.#clock() });
     const tap = new AnswerTap(process.clock, process.network);
     const isPromised = this.#options.programOf === undefined;
@@ -244,6 +299,7 @@ export class LeaseRun {
         await new Promise<void>((resolve) => process.clock.after(pauseMs, resolve));
       }
     });
+    return client;
   }
 
   #clock(): { originMs: number; ratePpm: number } {

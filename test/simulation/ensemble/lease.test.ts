@@ -7,7 +7,7 @@ import { isLeaseForced, type Life, runLives } from '../../support/simulator/poli
 import { QUORUM_PORT, QuorumWire } from '../../support/simulator/quorum-wire.ts';
 import { seeded } from '../../support/simulator/seeds.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
-import { CUTS, LeaseRun, type LeaseRunOptions, STALE_READ, TWO_HOLDERS } from './lease.fixture.ts';
+import { CUTS, LeaseRun, type LeaseRunOptions, LIMITS, STALE_READ, TWO_HOLDERS } from './lease.fixture.ts';
 import { likeApache, loadReleasedServer, MixedEnsemble } from './versions.fixture.ts';
 
 const released = await loadReleasedServer();
@@ -48,6 +48,15 @@ describe('leases', () => {
     cuts: ["the holder's server, while the others restart"],
     forbids: VIOLATIONS,
     covers: ['handed over'],
+  });
+
+  profile('outlast a change of the limits for the timeout', {
+    seeds: 15,
+    changesLimits: true,
+    // Only a new leader takes the timeout from the log.
+    cuts: ["the holder's server, while the others restart"],
+    forbids: VIOLATIONS,
+    covers: [...LIMITS, 'handed over'],
   });
 
   profile('reach an observer behind a follower', {

@@ -2,7 +2,7 @@
 import { beforeAll, describe, it } from 'vitest';
 import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { dropLeases } from '../../support/simulator/without-leases.ts';
-import { CUTS, LeaseRun, type LeaseRunOptions, STALE_READ, TWO_HOLDERS } from './lease.fixture.ts';
+import { CUTS, LeaseRun, type LeaseRunOptions, LIMITS, STALE_READ, TWO_HOLDERS } from './lease.fixture.ts';
 
 beforeAll(dropLeases);
 
@@ -23,5 +23,9 @@ describe('without the leases of the servers,', () => {
 
   profile('a proven lease allows no second holder', 'proven', [...CUTS, ...roles, 'healed', 'handed over'], {});
   profile('a replaced leader proves no lease', 'proven', ['handed over', STALE_READ], replaced);
+  profile('a proven lease outlasts a change of the limits', 'proven', LIMITS, {
+    cuts: replaced.cuts,
+    changesLimits: true,
+  });
   profile('a client without the proof allows two holders', 'lease', [TWO_HOLDERS], { isHarmful: true });
 });
