@@ -7,6 +7,7 @@ import type { ActiveJob, HeldJob, Job, ResumableJob } from './job.ts';
 /** What stands behind the handle. */
 export interface Attempt<Result>
   extends Pick<ActiveJob<unknown>, 'signal' | 'followUp' | 'write' | 'progress' | 'snooze'> {
+  /** Data that it refuses without asking the server makes it throw, so no later update builds on that. */
   update(data: unknown): Promise<void>;
   complete(result: Result): Promise<void>;
   fail(error: unknown): Promise<void>;
@@ -24,6 +25,8 @@ export class JobHandle<T, Result> implements HeldJob<T, Result>, ResumableJob<T>
   readonly schedule: ActiveJob<T>['schedule'];
   declare readonly signal: AbortSignal;
   readonly #of: Attempt<Result>;
+  /** While updates are under way: the stored data, and then theirs, in the order of the calls. `data` is the last. */
+  #versions: { readonly data: T }[] | undefined;
 
   /** All handles share one getter. V8 keeps a getter of its own, and with it the job, until a full collection. */
   static readonly #signalProperty: PropertyDescriptor = {
@@ -54,10 +57,7 @@ export class JobHandle<T, Result> implements HeldJob<T, Result>, ResumableJob<T>
   readonly snooze: ActiveJob<T>['snooze'] = (pauseMs) => this.#of.snooze(pauseMs);
   readonly update: ResumableJob<T>['update'] = async (data, options = {}) => {
     checkLimit('update(data, options)', options);
-    const updated = this.#of.update(data).then(() => {
-      this.data = data;
-    });
-    await this.#of.limit('update', options, updated);
+    await this.#of.limit('update', options, this.#show(data, this.#of.update(data)));
   };
   readonly complete = (result: Result, options?: CallLimit) =>
     this.#of.limit('complete', options, this.#of.complete(result));
@@ -68,6 +68,24 @@ export class JobHandle<T, Result> implements HeldJob<T, Result>, ResumableJob<T>
   toJSON(): Record<string, unknown> {
     const { id, data, key, attempt, token } = this;
     return { id, data, key, attempt, token: String(token) };
+  }
+
+  /** Sets `data` at once, and takes it back if it is not stored. */
+  async #show(data: T, stored: Promise<void>): Promise<void> {
+    this.#versions ??= [{ data: this.data }];
+    const [versions, own] = [this.#versions, { data }];
+    versions.push(own);
+    this.data = data;
+    try {
+      await stored;
+      versions.splice(0, versions.indexOf(own));
+    } catch (error) {
+      if (versions.includes(own)) versions.splice(versions.indexOf(own), 1);
+      throw error;
+    } finally {
+      this.data = (versions.at(-1) as typeof own).data;
+      if (versions.length === 1) this.#versions = undefined;
+    }
   }
 }
 

@@ -54,3 +54,67 @@ it('an update that comes too late, or is too large, changes nothing', async () =
   }
   expect(errors).toEqual([]);
 });
+
+it.each(['work', 'consume'])('updates at the same time build on each other, under %s', async (way) => {
+  const { run, jobs, serve, add, lastRun, info } = await withFeatures();
+  if (way === 'work') await serve();
+  await add('a', 'hold');
+  const loop = jobs.consume()[Symbol.asyncIterator]();
+  const job = way === 'work' ? lastRun('a').job : (await run.perform(() => loop.next())).value;
+  const seen = await run.perform(() =>
+    Promise.all([1, 2, 3].map((step) => job.update(`${job.data} ${step}`).then(() => job.data))),
+  );
+  expect([...seen, (await info('a'))?.data]).toEqual(Array(4).fill('hold 1 2 3'));
+});
+
+it('an update that is refused at the call is never in the data, so no other builds on it', async () => {
+  const serialize = (text: string) => {
+    if (text.includes('bad')) throw new Error('planned');
+    return Buffer.from(text.toUpperCase());
+  };
+  const deserialize = (bytes: Uint8Array) => Buffer.from(bytes).toString().toLowerCase();
+  const { run, serve, add, lastRun, info } = await withFeatures({ serializer: { serialize, deserialize } });
+  await serve();
+  await add('a', 'hold');
+  const { job } = lastRun('a');
+  const steps = ['One', 'bad', 'x'.repeat(1e6), 'Two'];
+  const outcomes = await run.perform(() => Promise.allSettled(steps.map((step) => job.update(`${job.data} ${step}`))));
+  expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'rejected', 'fulfilled']);
+  expect([job.data, (await info('a'))?.data]).toEqual(['hold One Two', 'hold one two']);
+});
+
+it.each([
+  [['large'], 'hold'],
+  [['large', 'larger'], 'hold'],
+  [['large', 'b'], 'b'],
+  [['a', 'large'], 'a'],
+  [['a', 'large', 'b', 'larger'], 'b'],
+])('if the server refuses the large ones of the updates %j, the data is %j, as stored', async (values, kept) => {
+  const { run, serve, add, lastRun, info, fillQuota } = await withFeatures();
+  await serve();
+  await add('a', 'hold');
+  await fillQuota('byte');
+  const { job } = lastRun('a');
+  /** Tells whether the data of a refused update is still there when its caller hears of that. */
+  const update = (data: string) =>
+    job.update(data).then(
+      () => 'stored',
+      () => (job.data === data ? 'stays' : 'refused'),
+    );
+  const outcomes = await run.perform(() =>
+    Promise.all(values.map((value) => update(value.length > 1 ? value.padEnd(5_000) : value))),
+  );
+  expect(outcomes).toEqual(values.map((value) => (value.length > 1 ? 'refused' : 'stored')));
+  expect([job.data, (await info('a'))?.data]).toEqual([kept, kept]);
+});
+
+it('an update stays in the data when its limit ends the wait', async () => {
+  const { run, serve, add, lastRun, info, soon } = await withFeatures();
+  await serve();
+  await add('a', 'hold');
+  const { job } = lastRun('a');
+  const signal = AbortSignal.abort();
+  expect(await run.perform(() => job.update('next', { signal }).catch(() => job.data))).toBe('next');
+  await soon();
+  expect([job.data, (await info('a'))?.data]).toEqual(['next', 'next']);
+});
