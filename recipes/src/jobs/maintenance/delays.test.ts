@@ -37,7 +37,12 @@ function startDelays(rank: number, standsBy = false) {
   const { signal } = new AbortController();
   // The task uses no more of the roster and the commits than these have.
   const scope = { client, layout, roster: { rank }, commits, signal } as unknown as MaintenanceScope;
-  const standby: Standby & { standsBy: boolean } = { standsBy, onStandbyChange: undefined, noteArrival: vi.fn() };
+  const standby: Standby & { standsBy: boolean } = {
+    standsBy,
+    mayPoll: false,
+    onStandbyChange: undefined,
+    noteArrival: vi.fn(),
+  };
   const runner = new TaskRunner(client, layout.path, signal);
   const onRefusal = vi.fn();
   runner.start({ delays: new Delays(scope, standby, runner.wakerOf('delays')) }, onRefusal);

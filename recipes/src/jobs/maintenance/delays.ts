@@ -1,10 +1,10 @@
 /**
  * Moves delayed jobs to the waiting ones when the servers' clock says that they are due. The first workers do that.
- * They may be frozen, so some others stand by, such as the idle ones.
+ * They may be frozen, so others stand by: all of them with offers, and otherwise the idle ones.
  */
 
 import { Reader } from '../../requests/reader.ts';
-import { AGAIN, type Next, pollUntil, SLEEP } from '../../waiting/recipe-loop.ts';
+import { AGAIN, type Next, pollUntil } from '../../waiting/recipe-loop.ts';
 import { READING_AGE_MS_MAX } from '../../work/server-time.ts';
 import { createOp } from '../store/layout.ts';
 import { sum } from '../store/listing.ts';
@@ -13,20 +13,23 @@ import { readPrefixed, type Ticket, timeOf } from '../store/ticket.ts';
 import { earlierOf, type TicketFolder } from '../worker/assignment/ticket-folder.ts';
 import { TicketIndex } from '../worker/assignment/ticket-index.ts';
 import type { Picked } from '../worker/ticket-source.ts';
+import { DelayPolling } from './delay-polling.ts';
 import { headStartMsOf, isAmongFirst, type MaintenanceScope } from './scope.ts';
 import { rejoin } from './tenants.ts';
 
 /** Decides whether a worker that is not among the first follows the delayed jobs too. */
 export interface Standby {
   readonly standsBy: boolean;
-  /** {@link Delays} sets it. Call it when {@link standsBy} has changed. */
+  /** Whether it goes on standing by however many jobs there are. It then polls where a watch would cost too much. */
+  readonly mayPoll: boolean;
+  /** {@link Delays} sets it. Call it when one of the two has changed. */
   onStandbyChange: (() => void) | undefined;
   /** A delayed job has arrived. Each costs an event, so many of them are a reason to stop standing by. */
   noteArrival(): void;
 }
 
 const MOVES_MAX = 1_024;
-/** A worker lists the delayed jobs each time that it begins to stand by. With more of them, it leaves them to the first. */
+/** A worker lists the delayed jobs each time that it begins to stand by. With more, it polls or leaves them to the first. */
 const STANDBY_TICKETS_MAX = 4_096;
 /** Two clocks differ in their speed by far less than this share. */
 const DRIFT_MAX = 0.01;
@@ -36,13 +39,18 @@ export class Delays {
   readonly #scope: MaintenanceScope;
   readonly #standby: Standby;
   readonly #index: TicketIndex;
+  readonly #polling: DelayPolling;
   #hasTenants = false;
 
   constructor(scope: MaintenanceScope, standby: Standby, wake: () => void, onName?: TicketIndex['onName']) {
     this.#scope = scope;
     this.#standby = standby;
+    this.#polling = new DelayPolling(scope);
     this.#index = new TicketIndex(scope.client, scope.layout, 'delayed', (folder) => {
-      if (folder !== undefined) standby.noteArrival();
+      if (folder !== undefined) {
+        standby.noteArrival();
+        this.#polling.noteArrival();
+      }
       wake();
     });
     this.#index.onName = onName;
@@ -55,10 +63,11 @@ export class Delays {
     // Jobs that were delayed before may hold their keys.
     if (roster.hasTenants && !this.#hasTenants) index.outdate();
     this.#hasTenants = roster.hasTenants;
-    await index.follow(isAmongFirst(roster) || (await this.#standsBy()) ? index.folders : []);
+    if (isAmongFirst(roster) || !this.#standby.mayPoll) this.#polling.end();
+    await index.follow(isAmongFirst(roster) || (await this.#needsWatch()) ? index.folders : []);
     if (await index.listSome()) return AGAIN;
     const first = this.#first;
-    if (first === undefined) return SLEEP;
+    if (first === undefined) return this.#polling.next;
     const quietMs = this.#quietMsFor(first);
     if (quietMs > 0) return pollUntil(quietMs, QUIET_MS_MAX);
     // Reading the time is a write. Those who stand by save it until a job seems overdue.
@@ -73,6 +82,7 @@ export class Delays {
       moves.push(this.#move(folder.pick() as Picked));
     }
     await Promise.all(moves);
+    if (moves.length > 0) this.#polling.noteOverdue();
     // The servers' clock may step meanwhile.
     return moves.length === 0 && waitMs > 0 ? pollUntil(waitMs, READING_AGE_MS_MAX) : AGAIN;
   }
@@ -101,11 +111,21 @@ export class Delays {
     return Math.floor(waitMs - READING_AGE_MS_MAX - (time.ageMs + waitMs) * DRIFT_MAX);
   }
 
-  async #standsBy(): Promise<boolean> {
-    const { client, layout } = this.#scope;
-    if (!this.#standby.standsBy) return false;
-    if (this.#index.followed.length > 0) return true;
-    return sum(await new Reader(client).sizes(layout.foldersOf('delayed'))) <= STANDBY_TICKETS_MAX;
+  /** For a worker that is not among the first. */
+  async #needsWatch(): Promise<boolean> {
+    const { client, layout, roster } = this.#scope;
+    const [standby, polling] = [this.#standby, this.#polling];
+    if (!standby.standsBy) return false;
+    if (polling.isOn) {
+      await polling.step();
+      return !polling.isOn;
+    }
+    const isTooCostly =
+      this.#index.followed.length > 0
+        ? standby.mayPoll && !roster.isInFront && polling.isCheaper
+        : sum(await new Reader(client).sizes(layout.foldersOf('delayed'))) > STANDBY_TICKETS_MAX;
+    if (isTooCostly && standby.mayPoll) polling.begin();
+    return !isTooCostly;
   }
 
   async #move(picked: Picked): Promise<void> {

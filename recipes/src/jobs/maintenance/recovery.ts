@@ -20,6 +20,8 @@ export class Recovery {
   readonly #onCancelled: (record: JobRecord) => void;
   /** The roster for which the claims were last checked. */
   #checked: readonly string[] | undefined;
+  /** Its count of departures. */
+  #departures: number | undefined;
   /** When our turn at a new roster comes, by the monotonic clock. */
   #turnAt: number | undefined;
   /** The end of the last outage that `running` shows, by the monotonic clock. */
@@ -34,9 +36,11 @@ export class Recovery {
 
   async step(): Promise<Next<never>> {
     const { client, layout, roster } = this.#scope;
-    const { workers } = roster;
+    const { workers, departures } = roster;
     if (roster.rank < 0 || workers === this.#checked) return SLEEP;
     await this.#tellOfOutage();
+    // If workers have only joined, it is enough that those in front check.
+    if (!roster.isInFront && departures === this.#departures) return SLEEP;
     const now = client.clock.now();
     this.#turnAt ??= now + headStartMsOf(roster);
     if (now < this.#turnAt) return sleepFor(this.#turnAt - now);
@@ -47,7 +51,7 @@ export class Recovery {
     if (![...claims.values()].every(({ worker }) => alive.has(worker)))
       alive = new Set(await reader.children(layout.workers));
     await Promise.all([...claims.values()].filter(({ worker }) => !alive.has(worker)).map(this.#recover));
-    this.#checked = workers;
+    [this.#checked, this.#departures] = [workers, departures];
     this.#turnAt = undefined;
     return SLEEP;
   }

@@ -8,14 +8,8 @@ const FLEETS = [1, 3].flatMap((servers) => [5, 200].map((workers) => ({ workers,
 const GAP_MS = 50;
 
 it.each(FLEETS)('a job costs at most 10 replies and events: %j', async (options) => {
-  const { world, workers, producer, newWorker, add, load, costOf } = await withFleet(options);
+  const { world, workers, producer, add, load, costOf } = await withFleet(options);
   const jobMsAt = (busy: number) => busy * options.workers * GAP_MS;
-  const stops: Promise<unknown>[] = [];
-  /** One worker in two seconds. */
-  const replaceSome = (index: number) => {
-    if (index % 40 === 0) workers.push(newWorker());
-    else if (index % 40 === 20) stops.push((workers[stops.length] as (typeof workers)[number]).stop());
-  };
   const costs = {
     '10 % busy': await costOf(() => load(200, GAP_MS, jobMsAt(0.1))),
     '70 % busy': await costOf(() => load(400, GAP_MS, jobMsAt(0.7))),
@@ -23,12 +17,48 @@ it.each(FLEETS)('a job costs at most 10 replies and events: %j', async (options)
       await world.runFor(20_000);
       for (let count = 0; count < 20; count++) add(35);
     }),
-    'in a deployment': await costOf(() => load(400, GAP_MS, jobMsAt(0.1), replaceSome)),
     'one job a second': await costOf(() => load(60, 1000, 500)),
   };
   console.log(JSON.stringify({ ...options, ...costs }));
   for (const [shape, cost] of Object.entries(costs)) expect(cost, shape).toBeLessThanOrEqual(10);
   expect([producer, ...workers].flatMap(({ errors }) => errors)).toEqual([]);
+});
+
+it.each([5, 50])(
+  'with %i workers, a job in a stream of delayed ones costs at most 23 replies and events',
+  async (count) => {
+    const { add, load, costOf } = await withFleet({ workers: count });
+    const jobMs = 0.1 * count * GAP_MS;
+    const delaySome = (index: number) => index % 9 === 0 && add(jobMs, { delayMs: 1_000 });
+    const costs = {
+      'all by 1 s': await costOf(() => load(400, GAP_MS, jobMs, undefined, { delayMs: 1_000 })),
+      'all by 10 ms': await costOf(() => load(400, GAP_MS, jobMs, undefined, { delayMs: 10 })),
+      'one in ten': await costOf(() => load(360, GAP_MS, jobMs, delaySome)),
+    };
+    // Each worker hears of a job that comes alone.
+    const seldom = await costOf(() => load(60, 1_000, 500, undefined, { delayMs: 1_000 }));
+    console.log(JSON.stringify({ workers: count, ...costs, seldom }));
+    for (const [shape, cost] of Object.entries(costs))
+      expect(cost, shape).toBeLessThanOrEqual(shape === 'one in ten' ? 12 : 23);
+  },
+);
+
+it.each([
+  [5, 80],
+  [50, 300],
+])('the replacement of one of %i workers costs at most %i replies and events', async (count, most) => {
+  const { world, workers, newWorker, costOf } = await withFleet({ workers: count });
+  const cost = await costOf(async () => {
+    for (const { stop } of workers.slice(0, 5)) {
+      workers.push(newWorker());
+      await world.runFor(2_000);
+      void stop();
+      await world.runFor(2_000);
+    }
+  });
+  console.log(JSON.stringify({ workers: count, replacement: cost / 5 }));
+  expect(cost / 5).toBeLessThanOrEqual(most);
+  expect(workers.flatMap(({ errors }) => errors)).toEqual([]);
 });
 
 it.each([5, 200])('a job of a backlog costs %i workers at most 4 replies and events', async (workers) => {

@@ -97,10 +97,10 @@ export async function withFleet(options: FleetOptions) {
       return znodes.flatMap(({ data }) => workers.filter(({ process }) => process.name === `${data}`));
     },
     /** Adds jobs with random gaps and lengths. */
-    async load(jobs: number, gapMs: number, jobMs: number, beforeJob?: (index: number) => void) {
+    async load(jobs: number, gapMs: number, jobMs: number, beforeJob?: (index: number) => void, job?: JobOptions) {
       for (let index = 0; index < jobs; index++) {
         beforeJob?.(index);
-        add(draw(jobMs));
+        add(draw(jobMs), job);
         await world.runFor(draw(gapMs));
       }
     },

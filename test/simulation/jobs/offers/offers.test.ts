@@ -129,15 +129,15 @@ it('a leader at its limit of memory leaves the workers to themselves', async () 
   expect(await usesOffers(fleet)).toBe(false);
 });
 
-describe.each([
-  ['the first four workers are frozen', 4],
-  ['all but the last two workers have left', 10],
-])('when %s,', (_, count) => {
+describe.each(['are frozen', 'were killed', 'have left'])('when all but the last two workers %s,', (fate) => {
   async function withSurvivors() {
     const fleet = await withFleet({ workers: 12 });
     const ranked = await fleet.byRank();
     const strike = async () => {
-      for (const { process, stop } of ranked.slice(0, count)) void (count === 4 ? fleet.world.freeze(process) : stop());
+      for (const { process, stop } of ranked.slice(0, -2)) {
+        if (fate === 'have left') void stop();
+        else fleet.world[fate === 'are frozen' ? 'freeze' : 'kill'](process);
+      }
       await fleet.world.runFor(100);
     };
     return { ...fleet, ranked, strike };
@@ -147,6 +147,14 @@ describe.each([
     const { strike, waitOf } = await withSurvivors();
     await strike();
     expect(await waitOf(0, { delayMs: 500 })).toBeLessThan(2_500);
+  });
+
+  it('the jobs of a stored schedule go on', async () => {
+    const { world, producer, starts, strike } = await withSurvivors();
+    await producer.perform(() => producer.jobs.setSchedule('often', { everyMs: 2_000 }, 'tick 0'));
+    await strike();
+    await world.runFor(8_000);
+    expect(starts.length).toBeGreaterThanOrEqual(3);
   });
 
   it('the job of a dead worker starts again within 2 s', async () => {
@@ -161,7 +169,49 @@ describe.each([
   });
 });
 
-it('a worker behind the front joins again when somebody deletes its znode', async () => {
+it.each([
+  { workers: 12, gapMs: 300, lateMs: 4_000 },
+  { workers: 12, gapMs: 10, lateMs: 4_000 },
+  { workers: 50, gapMs: 50, lateMs: 4_000 },
+  { workers: 200, gapMs: 50, lateMs: 6_500 },
+])('the last worker alone keeps up with a stream of delayed jobs: %j', { tags: ['long'] }, async (options) => {
+  const { world, starts, add, byRank } = await withFleet({ workers: options.workers, concurrency: 20 });
+  const others = (await byRank()).slice(0, -1);
+  const dueAt = new Map<string, number>();
+  const stream = async (ms: number) => {
+    for (const endAt = world.nowMs + ms; world.nowMs < endAt; await world.runFor(options.gapMs))
+      dueAt.set(add(0, { delayMs: 500 }), world.nowMs + 500);
+  };
+  await stream(3_000);
+  for (const { process } of others) world.freeze(process);
+  const before = starts.length;
+  await stream(8_000);
+  await world.runFor(2_500);
+  const lateMs = starts.slice(before).map(({ name, at }) => at - (dueAt.get(name) as number));
+  expect(Math.max(...lateMs)).toBeLessThan(options.lateMs);
+  // It has its watch again.
+  expect(lateMs.at(-1)).toBeLessThan(1_500);
+  expect(starts.at(-1)?.name).toBe([...dueAt.keys()].at(-1));
+});
+
+it('a new worker stands by behind killed ones, also among thousands of delayed jobs', { tags: ['long'] }, async () => {
+  const { world, producer, workers, newWorker, byRank, waitOf } = await withFleet({ workers: 0 });
+  const later = Array.from({ length: 5_000 }, () => ({ data: 'later 0', delayMs: 3_600_000 }));
+  await producer.perform(() => producer.jobs.addBulk(later));
+  workers.push(...Array.from({ length: 8 }, newWorker));
+  await world.runFor(500);
+  for (const { process } of (await byRank()).slice(0, -1)) world.kill(process);
+  expect(await waitOf(0, { delayMs: 500 })).toBeLessThan(4_500);
+});
+
+it('the workers send nothing again after a stream of delayed jobs', async () => {
+  const { world, load, costOf } = await withFleet({ workers: 8 });
+  await load(20, 50, 0, undefined, { delayMs: 200 });
+  await world.runFor(20_000);
+  expect(await costOf(() => world.runFor(20_000))).toBe(0);
+});
+
+it('the last worker joins again when somebody deletes its znode', async () => {
   const { world, producer, byRank } = await withFleet({ workers: 8 });
   const { client, perform } = producer;
   const last = (await perform(() => client.getChildren('/jobs/workers'))).sort().at(-1);

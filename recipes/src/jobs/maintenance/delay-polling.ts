@@ -1,0 +1,108 @@
+/**
+ * Lets a worker stand by for the delayed jobs without a watch. With one, each job costs two events for each worker. So
+ * while many jobs arrive, the worker lists them at intervals instead, which costs two requests however many there were.
+ *
+ * What must always hold: the worker depends on no other one to find an overdue job.
+ */
+import { Reader } from '../../requests/reader.ts';
+import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
+import { NAME_BYTES, NAMES_PER_MS, sum } from '../store/listing.ts';
+import { readPrefixed, timeOf } from '../store/ticket.ts';
+import { headStartMsOf, type MaintenanceScope } from './scope.ts';
+
+/** The longest time between two looks. A large fleet takes longer, so that it sends no more in all. */
+const LOOK_MS = { least: 2_000, perWorker: 20 };
+/** So many jobs in a row, each within the time of a look, have cost more than it does to end a watch and set it again. */
+const ARRIVALS_MAX = 4;
+/** A worker that has found an overdue job keeps its watch for so long. */
+const NEEDED_MS = 5_000;
+/** More delayed jobs are left to the first workers, and only counted now and then. */
+const TOO_MANY = { tickets: 65_536, lookMs: 60_000 };
+
+/** Times are by the monotonic clock. */
+export class DelayPolling {
+  readonly #scope: MaintenanceScope;
+  /** Present while the worker polls. `changes` is how often the folders had changed at the last look. */
+  #look: { readonly at: number; readonly changes?: number } | undefined;
+  #arrivals = 0;
+  #arrivedAt = Number.NEGATIVE_INFINITY;
+  #neededAt = Number.NEGATIVE_INFINITY;
+
+  constructor(scope: MaintenanceScope) {
+    this.#scope = scope;
+  }
+
+  get isOn(): boolean {
+    return this.#look !== undefined;
+  }
+
+  /** Whether a worker that has a watch should give it up. */
+  get isCheaper(): boolean {
+    const now = this.#scope.client.clock.now();
+    return this.#arrivals >= ARRIVALS_MAX && now < this.#arrivedAt + LOOK_MS.least && now >= this.#neededAt + NEEDED_MS;
+  }
+
+  /** How to wait for the next look. */
+  get next(): Next<never> {
+    if (this.#look === undefined) return SLEEP;
+    return sleepFor(Math.max(Math.ceil(this.#look.at - this.#scope.client.clock.now()), 1));
+  }
+
+  noteArrival(): void {
+    const now = this.#scope.client.clock.now();
+    this.#arrivals = now < this.#arrivedAt + LOOK_MS.least ? this.#arrivals + 1 : 1;
+    this.#arrivedAt = now;
+  }
+
+  /** The workers before this one have left a job to it. */
+  noteOverdue(): void {
+    this.#neededAt = this.#scope.client.clock.now();
+  }
+
+  begin(): void {
+    this.#look = { at: this.#drawTime(0) };
+  }
+
+  end(): void {
+    this.#look = undefined;
+    this.#arrivals = 0;
+  }
+
+  /** Looks if it is time. Ends the polling if a job is overdue, if nothing has changed, or if the worker is now in front. */
+  async step(): Promise<void> {
+    const { client, layout, roster, commits } = this.#scope;
+    const last = this.#look;
+    if (last === undefined || client.clock.now() < last.at) return;
+    const reader = new Reader(client);
+    const folders = await Promise.all(
+      layout.foldersOf('delayed').map(async (path) => {
+        const { numChildren = 0, cversion = 0 } = (await reader.data(path))?.stat ?? {};
+        return { path, numChildren, cversion };
+      }),
+    );
+    const tickets = sum(folders.map(({ numChildren }) => numChildren));
+    const changes = sum(folders.map(({ cversion }) => cversion));
+    if (tickets > TOO_MANY.tickets) {
+      this.#look = { at: this.#drawTime(TOO_MANY.lookMs) };
+      return;
+    }
+    if (changes === last.changes || roster.isInFront) return this.end();
+    if (tickets > 0 && !commits.time.isKnown) await commits.readTime();
+    // Before the lists, so that slow ones make no job seem overdue.
+    const overdueAt = commits.time.earliest - headStartMsOf(roster);
+    const filled = folders.filter(({ numChildren }) => numChildren > 0);
+    const lists = await Promise.all(filled.map((each) => reader.children(each.path, each.numChildren * NAME_BYTES)));
+    if (lists.flat().some((name) => timeOf(name) <= overdueAt && readPrefixed(name) !== undefined)) {
+      this.noteOverdue();
+      return this.end();
+    }
+    this.#look = { at: this.#drawTime((tickets * roster.workers.length) / NAMES_PER_MS), changes };
+  }
+
+  /** Chance keeps the workers apart. */
+  #drawTime(leastMs: number): number {
+    const { client, roster } = this.#scope;
+    const lookMs = Math.max(LOOK_MS.least, roster.workers.length * LOOK_MS.perWorker, leastMs);
+    return client.clock.now() + lookMs * (1 - client.random() / 2);
+  }
+}
