@@ -1,7 +1,7 @@
 /**
  * What the limits for one key have counted, as one transaction changes it.
  *
- *     layout-2/seats/<key>      {"seats":["<id>"],"freeAt":…,"parked":{"id":"<id>","dueAt":…,"until":…}}
+ *     layout-2/seats/<key>      {"seats":["<id>"],"freeAt":…,"rate":{…},"parked":{"id":"<id>","dueAt":…,"until":…}}
  *
  * A key has one holder (`key-line.ts`). Where several of its jobs may run, the holder takes a seat when it starts, and lets
  * go of the key. Its ticket then has no key, so the lines and the repair need not know of seats. A holder that finds no
@@ -20,6 +20,7 @@ import type { Reader } from '../../requests/reader.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { createOp, type JobLayout, writeOp } from './layout.ts';
 import { decodeRecord } from './record.ts';
+import { decodeRate, type Rate } from './settings.ts';
 import type { Ticket } from './ticket.ts';
 
 export interface Parked {
@@ -51,6 +52,8 @@ const RECENT_MS = 1_000;
 export class KeySeats {
   /** The earliest time of the key's next start, by the servers' clock. A burst may come before it. */
   freeAt: number | undefined;
+  /** The rate under which {@link freeAt} was counted, if that had a burst. Version 0.3.0 does not store it. */
+  rate: Rate | undefined;
   parked: Parked | undefined;
   readonly path: string;
   readonly #layout: JobLayout;
@@ -107,7 +110,7 @@ export class KeySeats {
       this.parked = undefined;
     }
     const keepsTime = this.freeAt !== undefined && (!this.#sweep || this.freeAt > scope.time.earliest - RECENT_MS);
-    const text = JSON.stringify({ seats, freeAt: this.freeAt, parked: this.parked });
+    const text = JSON.stringify({ seats, freeAt: this.freeAt, rate: this.rate, parked: this.parked });
     const version = znode?.stat.version;
     if (seats.length === 0 && !keepsTime) {
       if (znode !== undefined) scope.ops.push(atExactVersion({ kind: 'delete', path, version }));
@@ -122,7 +125,7 @@ export class KeySeats {
   async #load({ reader, time }: Pick<SeatsScope, 'reader' | 'time'>): Promise<void> {
     const znode = await reader.data(this.path);
     this.#znode = znode;
-    ({ seats: this.#seats, freeAt: this.freeAt, parked: this.parked } = parse(znode));
+    ({ seats: this.#seats, freeAt: this.freeAt, rate: this.rate, parked: this.parked } = parse(znode));
     if (znode === undefined || znode.stat.mtime > time.earliest - PARKED_MS / 2) return;
     const check = async (id: string) => {
       // A job that this client may not read keeps its seat. An outage fails the transaction too.
@@ -141,13 +144,16 @@ export async function isParkedUnmarked(reader: Reader, layout: JobLayout, ticket
 }
 
 /** What somebody else has written counts nothing. */
-function parse(znode: ZnodeData | undefined): { seats: string[]; freeAt?: number | undefined; parked?: Parked } {
+function parse(
+  znode: ZnodeData | undefined,
+): { seats: string[] } & Partial<Pick<KeySeats, 'freeAt' | 'rate' | 'parked'>> {
   try {
-    const { seats, freeAt, parked } = JSON.parse(znode?.data.toString() ?? '{"seats":[]}');
+    const { seats, freeAt, rate, parked } = JSON.parse(znode?.data.toString() ?? '{"seats":[]}');
     const isParked = typeof parked?.id === 'string' && Number.isSafeInteger(parked.dueAt);
     return {
       seats: seats.filter((id: unknown) => typeof id === 'string'),
       freeAt: Number.isFinite(freeAt) ? freeAt : undefined,
+      rate: decodeRate(rate),
       parked: isParked ? parked : undefined,
     };
   } catch {

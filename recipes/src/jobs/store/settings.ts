@@ -6,6 +6,8 @@
  *
  * `paused` is one digit, so a full quota refuses no change of it: 0 or 1, or 2 or 3 beside limits that workers of 0.2.0 would
  * disobey. They can't read that, and start no job. Without data the queue is active, and has no limits.
+ *
+ * A call that lowers the queue's rate adds `"former":{"rate":{…},"nextAt":…}`: see `start-times.ts`. Earlier versions ignore it.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptionsStrictly, optionNames } from 'zookeeper-client-ts/internal';
@@ -52,9 +54,18 @@ export interface JobLimits {
   readonly perKey?: KeyLimits | undefined;
 }
 
+/** What a rate has counted. */
+export interface Counted {
+  readonly rate: Rate;
+  /** The time of the next start, by the servers' clock. A burst may come before it. */
+  readonly nextAt: number;
+}
+
 export interface Settings {
   readonly isPaused: boolean;
   readonly limits: JobLimits;
+  /** What the queue's rate had counted before it was lowered. */
+  readonly former?: Counted | undefined;
 }
 
 export const NO_LIMITS: JobLimits = {};
@@ -133,21 +144,32 @@ function withoutUnset<Fields extends object>(fields: Fields): Partial<Fields> | 
   return set.length === 0 ? undefined : (Object.fromEntries(set) as Partial<Fields>);
 }
 
+/** For a stored rate that only tells what was counted. Undefined if it is none. */
+export function decodeRate(stored: unknown): Rate | undefined {
+  try {
+    return toRate('rate', stored as Rate | undefined);
+  } catch {
+    return undefined;
+  }
+}
+
 /** Undefined if somebody else has written the text. No job may run then, because its limits are unknown. */
 export function decodeSettings(text: string): Settings | undefined {
   try {
-    const { paused, limits = NO_LIMITS } = text === '' ? { paused: 0 } : JSON.parse(text);
-    return [0, 1, 2, 3].includes(paused) ? { isPaused: paused % 2 === 1, limits: toLimits(limits) } : undefined;
+    const { paused, limits = NO_LIMITS, former } = text === '' ? { paused: 0 } : JSON.parse(text);
+    if (![0, 1, 2, 3].includes(paused)) return undefined;
+    const rate = Number.isFinite(former?.nextAt) ? decodeRate(former.rate) : undefined;
+    return { isPaused: paused % 2 === 1, limits: toLimits(limits), former: rate && { rate, nextAt: former.nextAt } };
   } catch {
     return undefined;
   }
 }
 
 /** The text after a change. It keeps the fields of later versions. */
-export function changeSettings(text: string, { isPaused, limits }: Partial<Settings>): string {
+export function changeSettings(text: string, { isPaused, limits, ...rest }: Partial<Settings>): string {
   const before = decodeSettings(text);
   const stored = text === '' || before === undefined ? { paused: 0 } : JSON.parse(text);
   const barsEarlier = laterNames(limits ?? before?.limits ?? NO_LIMITS).length > 0;
   const paused = Number(isPaused ?? before?.isPaused ?? false) + (barsEarlier ? 2 : 0);
-  return JSON.stringify({ ...stored, paused, limits: limits ?? stored.limits });
+  return JSON.stringify({ ...stored, paused, limits: limits ?? stored.limits, ...rest });
 }

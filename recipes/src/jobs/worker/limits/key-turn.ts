@@ -9,8 +9,8 @@ import type { JobLayout } from '../../store/layout.ts';
 import type { Claim, FoundJob } from '../../store/locate.ts';
 import { decodeRecord, type JobRecord, keyOfRecord } from '../../store/record.ts';
 import { burstMsOf, intervalMsOf, type KeyLimits } from '../../store/settings.ts';
+import { carryOver, isLowered, LAG_MS } from '../../store/start-times.ts';
 import type { Roster } from '../assignment/roster.ts';
-import { LAG_MS } from './start-times.ts';
 
 /** A `freeAt` that lies further beyond the burst is from a slower rate, or the servers' clock has stepped back. */
 const CLOCKS_MS = 1_000;
@@ -90,17 +90,22 @@ export class KeyTurn {
     const { concurrency = 1, rate } = this.#limits;
     const seats = draft.seatsOf(this.#layout, key);
     const now = draft.time.latest;
-    if (rate !== undefined)
+    if (rate !== undefined) {
       seats.freeAt = Math.max(this.#freeAt(draft, seats) ?? now, now - LAG_MS) + intervalMsOf(rate);
+      // Without a burst, `freeAt` is the time of the next start under any slower rate.
+      seats.rate = hasRoom && burstMsOf(rate) > 0 ? rate : undefined;
+    }
     if (record.seat !== undefined) return undefined;
     seats.parked = undefined;
     if (concurrency === 1 || !hasRoom) return undefined;
     return draft.claimSeated(draft.job(this.#layout, record.ticket.id), record, key, this.#claim.worker);
   }
 
-  #freeAt({ time }: Draft, { freeAt }: KeySeats): number | undefined {
+  #freeAt({ time }: Draft, { freeAt, rate: former }: KeySeats): number | undefined {
     const { rate } = this.#limits;
     if (rate === undefined || freeAt === undefined) return undefined;
-    return freeAt <= time.latest + burstMsOf(rate) + intervalMsOf(rate) + CLOCKS_MS ? freeAt : undefined;
+    const counted = former !== undefined && isLowered(former, rate) ? former : rate;
+    if (freeAt > time.latest + burstMsOf(counted) + intervalMsOf(counted) + CLOCKS_MS) return undefined;
+    return counted === rate ? freeAt : carryOver({ rate: counted, nextAt: freeAt }, rate, time.earliest);
   }
 }

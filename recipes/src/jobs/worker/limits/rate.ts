@@ -1,6 +1,6 @@
 /**
  * Books the start times of one worker under the queue's rate. Workers that raced at each start time would collide, so each
- * draws a number instead (`start-times.ts`). A booking is one write, which no rival can refuse.
+ * draws a number instead (`store/start-times.ts`). A booking is one write, which no rival can refuse.
  *
  * What must always hold: a start is used at most once, not too early, and only a little late. So a frozen worker wakes to no burst.
  */
@@ -12,8 +12,8 @@ import { Backoff } from '../../../waiting/conflict-backoff.ts';
 import { type Next, SLEEP, sleepFor } from '../../../waiting/recipe-loop.ts';
 import { createOp, deleteOp, writeOp } from '../../store/layout.ts';
 import { burstMsOf, intervalMsOf, type Rate as Limit } from '../../store/settings.ts';
+import { HORIZON_MS, isOutdated, LAG_MS, STARTS_MAX, savesStarts, timeOf } from '../../store/start-times.ts';
 import type { LimitScope } from './limit.ts';
-import { HORIZON_MS, isOutdated, LAG_MS, STARTS_MAX, savesStarts, timeOf } from './start-times.ts';
 
 /** What a worker could start now. */
 export interface Demand {
@@ -107,7 +107,7 @@ export class Rate {
   /** Resolves to the time until the worker may ask again. */
   async #book({ backlog, room }: Demand, limit: Limit): Promise<number> {
     const { client, layout, roster, time } = this.#scope;
-    const settings = roster.gate;
+    const { gate: settings, former } = roster;
     const [intervalMs, burstMs] = [intervalMsOf(limit), burstMsOf(limit)];
     const blockMs = Math.max(BLOCK.ms, Math.min(2 * time.roundTripMs, LATE_MS));
     const count = Math.min(room, backlog, Math.ceil(blockMs / intervalMs), BLOCK.startsMax);
@@ -118,14 +118,16 @@ export class Rate {
       mustAgree || this.#aheadMs > HORIZON_MS ? (await new Reader(client).data(layout.rate))?.stat : undefined;
     if (seen !== undefined) {
       const horizonMs = Math.min(isSlow ? backlog * intervalMs : HORIZON_MS, HORIZON_MS);
-      const aheadMs = timeOf(seen, seen.version, limit) - time.latest;
+      const aheadMs = timeOf(seen, seen.version, limit, former) - time.latest;
       if (aheadMs - burstMs > horizonMs && !isOutdated(aheadMs, limit))
         return aheadMs - burstMs - horizonMs * (1 - client.random() / 2);
     }
     const writes = Array.from({ length: count }, () => writeOp(layout.rate));
     const agreed = mustAgree && seen ? [{ kind: 'check', path: layout.rate, version: seen.version } as const] : [];
-    let booking = await this.#write(undefined, [...agreed, ...writes]);
-    const aheadMsOf = (booked: Stat) => timeOf(booked, counterAfter(booked.version, -count), limit) - booked.mtime;
+    // A booking under former settings would use up starts of the new rate.
+    let booking = await this.#write(undefined, [settings, ...agreed, ...writes]);
+    const aheadMsOf = (booked: Stat) =>
+      timeOf(booked, counterAfter(booked.version, -count), limit, former) - booked.mtime;
     if (booking && isOutdated(aheadMsOf(booking.stat), limit))
       booking = await this.#write(booking.number, [settings, deleteOp(layout.rate), createOp(layout.rate), ...writes]);
     if (booking === undefined) return this.#backoff.drawPauseMs();

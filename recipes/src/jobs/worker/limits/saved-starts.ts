@@ -9,8 +9,8 @@ import { type Next, sleepFor } from '../../../waiting/recipe-loop.ts';
 import type { Draft } from '../../store/draft.ts';
 import { createOp, deleteOp, writeOp } from '../../store/layout.ts';
 import { burstMsOf, intervalMsOf, type Rate } from '../../store/settings.ts';
+import { isOutdated, STARTS_MAX, savesStarts, timeOf } from '../../store/start-times.ts';
 import type { LimitScope, Permit } from './limit.ts';
-import { isOutdated, STARTS_MAX, savesStarts, timeOf } from './start-times.ts';
 
 /** What the claims of one transaction share. */
 interface Count {
@@ -62,9 +62,10 @@ export class SavedStarts {
   }
 
   async #count({ reader, time }: Draft, rate: Rate): Promise<Count> {
-    const { layout } = this.#scope;
+    const { layout, roster } = this.#scope;
+    const { former } = roster;
     const [parent, own] = await Promise.all([reader.data(layout.extension), reader.data(layout.rate)]);
-    const nextAt = own && own.stat.version < STARTS_MAX ? timeOf(own.stat, own.stat.version, rate) : 0;
+    const nextAt = own && own.stat.version < STARTS_MAX ? timeOf(own.stat, own.stat.version, rate, former) : 0;
     return {
       version: parent?.stat.version ?? 0,
       nextAt: isOutdated(nextAt - time.earliest, rate) ? undefined : nextAt,
