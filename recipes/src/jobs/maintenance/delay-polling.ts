@@ -14,6 +14,8 @@ import { headStartMsOf, type MaintenanceScope } from './scope.ts';
 const LOOK_MS = { least: 2_000, perWorker: 20 };
 /** So many jobs in a row, each within the time of a look, have cost more than it does to end a watch and set it again. */
 const ARRIVALS_MAX = 4;
+/** After so long without a change, a watch is cheaper again. */
+const QUIET_MS = 3_000;
 /** A worker that has found an overdue job keeps its watch for so long. */
 const NEEDED_MS = 5_000;
 /** More delayed jobs are left to the first workers, and only counted now and then. */
@@ -24,6 +26,8 @@ export class DelayPolling {
   readonly #scope: MaintenanceScope;
   /** Present while the worker polls. `changes` is how often the folders had changed at the last look. */
   #look: { readonly at: number; readonly changes?: number } | undefined;
+  /** When a look last found a change. */
+  #changedAt = Number.NEGATIVE_INFINITY;
   #arrivals = 0;
   #arrivedAt = Number.NEGATIVE_INFINITY;
   #neededAt = Number.NEGATIVE_INFINITY;
@@ -68,7 +72,7 @@ export class DelayPolling {
     this.#arrivals = 0;
   }
 
-  /** Looks if it is time. Ends the polling if a job is overdue, if nothing has changed, or if the worker is now in front. */
+  /** Looks if it is time. Ends the polling if a job is overdue, if the queue is quiet, or if the worker is now in front. */
   async step(): Promise<void> {
     const { client, layout, roster, commits } = this.#scope;
     const last = this.#look;
@@ -86,7 +90,9 @@ export class DelayPolling {
       this.#look = { at: this.#drawTime(TOO_MANY.lookMs) };
       return;
     }
-    if (changes === last.changes || roster.isInFront) return this.end();
+    const now = client.clock.now();
+    if (changes !== last.changes) this.#changedAt = now;
+    if (now >= this.#changedAt + QUIET_MS || roster.isInFront) return this.end();
     if (tickets > 0 && !commits.time.isKnown) await commits.readTime();
     // Before the lists, so that slow ones make no job seem overdue.
     const overdueAt = commits.time.earliest - headStartMsOf(roster);

@@ -61,6 +61,18 @@ it.each([
   expect(workers.flatMap(({ errors }) => errors)).toEqual([]);
 });
 
+it('while one of 50 workers is replaced every 300 ms, a job costs only its share of that more', async () => {
+  const { workers, newWorker, load, costOf } = await withFleet({ workers: 50 });
+  const jobsPerWorker = 15;
+  const replaceSome = (index: number) => {
+    if (index % jobsPerWorker === 0) void workers[index / jobsPerWorker]?.stop();
+    else if (index % jobsPerWorker === 1) workers.push(newWorker());
+  };
+  const cost = await costOf(() => load(600, 20, 5, replaceSome));
+  console.log(JSON.stringify({ 'in a quick deployment': cost }));
+  expect(cost).toBeLessThanOrEqual(7 + 300 / jobsPerWorker);
+});
+
 it.each([5, 200])('a job of a backlog costs %i workers at most 4 replies and events', async (workers) => {
   const { add, costOf } = await withFleet({ workers });
   const fill = async () => Array.from({ length: 200 + 10 * workers }, (_, index) => add(20 + ((index * 13) % 31)));
