@@ -13,6 +13,10 @@ const HOUR_MS = 3_600_000;
 const BURST = { max: 1, perMs: HOUR_MS, burst: 10 };
 const LATER_LIMITS = [{ perKey: { ordered: false } }, { rate: BURST }, { perKey: { rate: BURST } }];
 
+/** Corrected: a key's seats also name the rate that has counted its burst. Without that, a lower rate handed out a new one. */
+const withoutCountedRate = (line) =>
+  withoutTimes(line).replace(`"freeAt":<time>,"rate":{"max":1,"perMs":${HOUR_MS},"burst":3},`, '"freeAt":<time>,');
+
 async function openBoth() {
   const server = await TestingServer.start();
   onTestFinished(() => server.close());
@@ -134,7 +138,7 @@ describeSince('adaec5b', 'tenants and bursts', () => {
     await untilDelayed(version, 3);
     await stop();
     await queue.pause();
-  }, withoutTimes);
+  }, withoutCountedRate);
 
   inBothOrders("a tenant's jobs pass those that are not due, until its burst is used up", async (one, other) => {
     const left = await leaveTenant(one);
