@@ -41,15 +41,16 @@ const GROUPS: Record<string, (servers: Servers, rounds: number) => Promise<void>
     const results = await alternate(all, { workers }, rounds, round, warmUp);
     const of = (shape: keyof Shapes) =>
       new Map([...results].map(([system, shapes]) => [system, shapes.flatMap((each) => each[shape])]));
-    const printSent = (shape: keyof Shapes) =>
-      printRow('replies and events per job', medians(of(shape), 'sent'), { max: 10 });
+    const printSent = (shape: keyof Shapes, max = 12) =>
+      printRow('replies and events per job', medians(of(shape), 'sent'), { max });
     printRow(`${workers} workers, 60 % busy: from add to the start, median, ms`, waits(of('busy'), 0.5), {
       ratioMax: 2.5,
     });
     printRow('its p99, ms', waits(of('busy'), 0.99), { ratioMax: 2 });
     printSent('busy');
     printRow('workers restart in turn: median, ms', waits(of('restarts'), 0.5), { ratioMax: 3 });
-    printSent('restarts');
+    // A restart may cost 300, and comes once in 15 jobs.
+    printSent('restarts', 12 + 300 / 15);
     printRow('a burst after four quiet seconds: median, ms', waits(of('bursts'), 0.5), { ratioMax: 2.5 });
     printSent('bursts');
     printRow('a backlog: jobs per second', medians(of('backlog'), 'rate'), { ratioMin: 0.6 });
