@@ -27,9 +27,17 @@ export function timeOf({ ctime, mtime }: Stat, number: number, rate: Rate, forme
   const sinceMs = Math.min(number, STARTS_MAX) * intervalMsOf(rate);
   if (former === undefined || !isLowered(former.rate, rate) || isTooFar(former.nextAt - ctime, former.rate))
     return ctime + sinceMs;
-  const time = carryOver(former, rate, ctime) + sinceMs;
+  const time = carryOver(withoutBookings(former, ctime), rate, ctime) + sinceMs;
   // Workers of 0.3.0 count from ctime. Once they have, a new znode would only give them another burst.
   return isTooFar(time - mtime, rate) ? ctime + sinceMs : time;
+}
+
+/** Starts that were booked beyond `now` end with their settings, so they are not used. */
+function withoutBookings(former: Counted, now: number): Counted {
+  const { rate, nextAt } = former;
+  if (savesStarts(rate)) return former;
+  const booked = Math.ceil((nextAt - now) / intervalMsOf(rate) - burstOf(rate));
+  return { rate, nextAt: nextAt - Math.max(booked, 0) * intervalMsOf(rate) };
 }
 
 const isTooFar = (aheadMs: number, rate: Rate): boolean =>
@@ -57,7 +65,6 @@ export const isLowered = (former: Rate, rate: Rate): boolean =>
  * changes neither gain nor lose one.
  */
 export function carryOver({ rate: former, nextAt }: Counted, rate: Rate, now: number): number {
-  // Starts that were booked ahead end with their settings, and are no debt.
   const left = Math.max(burstOf(former) - (nextAt - now) / intervalMsOf(former), 0);
   const saved = left + Math.max(burstOf(rate) - burstOf(former), 0);
   if (saved >= 1) return now + Math.max(burstOf(rate) - saved, 0) * intervalMsOf(rate);

@@ -81,6 +81,21 @@ describe.each(['the queue', 'a key'])('the rate of %s', (whose) => {
     expect(runs.length).toBeGreaterThanOrEqual(8);
   });
 
+  it('keeps the time of the next start without a burst, also if that was booked', async () => {
+    const { run, runs, take } = await withRate({ max: 1, perMs: 4_000 }, 10);
+    await run.runFor(2_000);
+    await take({ max: 1, perMs: 5_000 });
+    await run.runFor(12_000);
+    expect(runs.map(({ at }) => Math.round((at - runs[0].at) / 1_000))).toEqual([0, 4, 9, 14]);
+  });
+
+  it('goes on without a burst when it is lowered more often than a job starts', async () => {
+    const { run, runs, take } = await withRate({ max: 1, perMs: 2_000 }, 20);
+    for (let step = 1; step <= 25; step++) await take({ max: 1, perMs: 2_000 + step }).then(() => run.runFor(500));
+    const gaps = runs.slice(1).map(({ at }, index) => Math.round((at - runs[index].at) / 500) * 500);
+    expect([gaps.length >= 6, new Set(gaps)]).toEqual([true, new Set([2_000])]);
+  });
+
   it('hands out no burst when it was fast, and saves one up again', { tags: ['long'] }, async () => {
     const { run, runs, take, addMore } = await withRate({ max: 40, perMs: 1_000, burst: 30 }, 200);
     await run.runFor(1_000);
