@@ -2,7 +2,7 @@
  * Lets a worker stand by for the delayed jobs without a watch. With one, each job costs two events for each worker. So
  * while many jobs arrive, the worker lists them at intervals instead, which costs two requests however many there were.
  *
- * What must always hold: the worker depends on no other one to find an overdue job.
+ * What must always hold: it polls only while the lists are short beside the events that they save.
  */
 import { Reader } from '../../requests/reader.ts';
 import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
@@ -12,14 +12,16 @@ import { headStartMsOf, type MaintenanceScope } from './scope.ts';
 
 /** The longest time between two looks. A large fleet takes longer, so that it sends no more in all. */
 const LOOK_MS = { least: 2_000, perWorker: 20 };
-/** So many jobs in a row, each within the time of a look, have cost more than it does to end a watch and set it again. */
+/** So many jobs within the time of a look have cost more than it does to end a watch and set it again. */
 const ARRIVALS_MAX = 4;
 /** After so long without a change, a watch is cheaper again. */
 const QUIET_MS = 3_000;
 /** A worker that has found an overdue job keeps its watch for so long. */
 const NEEDED_MS = 5_000;
-/** More delayed jobs are left to the first workers, and only counted now and then. */
-const TOO_MANY = { tickets: 65_536, lookMs: 60_000 };
+/** The events of a job cost about as much as so many names in a list. */
+const NAMES_PER_ARRIVAL = 64;
+/** A worker lists the delayed jobs each time that it begins to stand by. With more, it leaves them to the others. */
+export const STANDBY_TICKETS_MAX = 4_096;
 
 /** Times are by the monotonic clock. */
 export class DelayPolling {
@@ -28,8 +30,9 @@ export class DelayPolling {
   #look: { readonly at: number; readonly changes?: number } | undefined;
   /** When a look last found a change. */
   #changedAt = Number.NEGATIVE_INFINITY;
+  /** Since `countedFrom`. */
   #arrivals = 0;
-  #arrivedAt = Number.NEGATIVE_INFINITY;
+  #countedFrom = Number.NEGATIVE_INFINITY;
   #neededAt = Number.NEGATIVE_INFINITY;
 
   constructor(scope: MaintenanceScope) {
@@ -40,10 +43,11 @@ export class DelayPolling {
     return this.#look !== undefined;
   }
 
-  /** Whether a worker that has a watch should give it up. */
-  get isCheaper(): boolean {
+  /** Whether a worker that watches so many tickets should give its watch up. */
+  isCheaper(tickets: number): boolean {
     const now = this.#scope.client.clock.now();
-    return this.#arrivals >= ARRIVALS_MAX && now < this.#arrivedAt + LOOK_MS.least && now >= this.#neededAt + NEEDED_MS;
+    if (now >= this.#countedFrom + LOOK_MS.least || now < this.#neededAt + NEEDED_MS) return false;
+    return this.#arrivals >= Math.max(ARRIVALS_MAX, tickets > STANDBY_TICKETS_MAX ? 0 : tickets / NAMES_PER_ARRIVAL);
   }
 
   /** How to wait for the next look. */
@@ -54,8 +58,8 @@ export class DelayPolling {
 
   noteArrival(): void {
     const now = this.#scope.client.clock.now();
-    this.#arrivals = now < this.#arrivedAt + LOOK_MS.least ? this.#arrivals + 1 : 1;
-    this.#arrivedAt = now;
+    if (now >= this.#countedFrom + LOOK_MS.least) [this.#countedFrom, this.#arrivals] = [now, 0];
+    this.#arrivals++;
   }
 
   /** The workers before this one have left a job to it. */
@@ -72,7 +76,7 @@ export class DelayPolling {
     this.#arrivals = 0;
   }
 
-  /** Looks if it is time. Ends the polling if a job is overdue, if the queue is quiet, or if the worker is now in front. */
+  /** Looks if it is time. Ends the polling if a job is overdue, if the lists are too long, if the queue is quiet, or if the worker is now in front. */
   async step(): Promise<void> {
     const { client, layout, roster, commits } = this.#scope;
     const last = this.#look;
@@ -86,10 +90,8 @@ export class DelayPolling {
     );
     const tickets = sum(folders.map(({ numChildren }) => numChildren));
     const changes = sum(folders.map(({ cversion }) => cversion));
-    if (tickets > TOO_MANY.tickets) {
-      this.#look = { at: this.#drawTime(TOO_MANY.lookMs) };
-      return;
-    }
+    const worthListing = NAMES_PER_ARRIVAL * (ARRIVALS_MAX + changes - (last.changes ?? 0));
+    if (tickets > Math.min(worthListing, STANDBY_TICKETS_MAX)) return this.end();
     const now = client.clock.now();
     if (changes !== last.changes) this.#changedAt = now;
     if (now >= this.#changedAt + QUIET_MS || roster.isInFront) return this.end();

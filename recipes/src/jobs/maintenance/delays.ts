@@ -13,14 +13,14 @@ import { readPrefixed, type Ticket, timeOf } from '../store/ticket.ts';
 import { earlierOf, type TicketFolder } from '../worker/assignment/ticket-folder.ts';
 import { TicketIndex } from '../worker/assignment/ticket-index.ts';
 import type { Picked } from '../worker/ticket-source.ts';
-import { DelayPolling } from './delay-polling.ts';
+import { DelayPolling, STANDBY_TICKETS_MAX } from './delay-polling.ts';
 import { headStartMsOf, isAmongFirst, type MaintenanceScope } from './scope.ts';
 import { rejoin } from './tenants.ts';
 
 /** Decides whether a worker that is not among the first follows the delayed jobs too. */
 export interface Standby {
   readonly standsBy: boolean;
-  /** Whether it goes on standing by however many jobs there are. It then polls where a watch would cost too much. */
+  /** Whether it goes on standing by however many jobs arrive. It then polls where a watch would cost too much. */
   readonly mayPoll: boolean;
   /** {@link Delays} sets it. Call it when one of the two has changed. */
   onStandbyChange: (() => void) | undefined;
@@ -29,8 +29,6 @@ export interface Standby {
 }
 
 const MOVES_MAX = 1_024;
-/** A worker lists the delayed jobs each time that it begins to stand by. With more, it polls or leaves them to the first. */
-const STANDBY_TICKETS_MAX = 4_096;
 /** Two clocks differ in their speed by far less than this share. */
 const DRIFT_MAX = 0.01;
 const QUIET_MS_MAX = 3_600_000;
@@ -116,16 +114,13 @@ export class Delays {
     const { client, layout, roster } = this.#scope;
     const [standby, polling] = [this.#standby, this.#polling];
     if (!standby.standsBy) return false;
-    if (polling.isOn) {
-      await polling.step();
+    if (this.#index.followed.length > 0) {
+      const tickets = sum([...this.#index.occupied].map(({ length }) => length));
+      if (standby.mayPoll && !roster.isInFront && polling.isCheaper(tickets)) polling.begin();
       return !polling.isOn;
     }
-    const isTooCostly =
-      this.#index.followed.length > 0
-        ? standby.mayPoll && !roster.isInFront && polling.isCheaper
-        : sum(await new Reader(client).sizes(layout.foldersOf('delayed'))) > STANDBY_TICKETS_MAX;
-    if (isTooCostly && standby.mayPoll) polling.begin();
-    return !isTooCostly;
+    await polling.step();
+    return !polling.isOn && sum(await new Reader(client).sizes(layout.foldersOf('delayed'))) <= STANDBY_TICKETS_MAX;
   }
 
   async #move(picked: Picked): Promise<void> {

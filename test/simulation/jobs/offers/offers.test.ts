@@ -196,7 +196,7 @@ it.each([
 
 it('a new worker stands by behind killed ones, also among thousands of delayed jobs', { tags: ['long'] }, async () => {
   const { world, producer, workers, newWorker, byRank, waitOf } = await withFleet({ workers: 0 });
-  const later = Array.from({ length: 5_000 }, () => ({ data: 'later 0', delayMs: 3_600_000 }));
+  const later = Array.from({ length: 4_000 }, () => ({ data: 'later 0', delayMs: 3_600_000 }));
   await producer.perform(() => producer.jobs.addBulk(later));
   workers.push(...Array.from({ length: 8 }, newWorker));
   await world.runFor(500);
