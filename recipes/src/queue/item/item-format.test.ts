@@ -69,11 +69,11 @@ describe('our notes after the items', () => {
   });
 
   it.each([
-    [{ trials: 4 }, '06'],
-    [{ peeks: 2 }, '12'],
-    [{ trials: 1, peeks: 1 }, '0b'],
-  ])('keep the exits %o in the place of the run', (exits, byte) => {
-    const bytes = hex(`00010001 02  05 00000000 ${byte}`);
+    [{ trials: 4 }, '05 00000000 06'],
+    [{ peeks: 2 }, '06 02'],
+    [{ trials: 1, peeks: 1 }, '05 00000000 0b'],
+  ])('keep the exits %o', (exits, note) => {
+    const bytes = hex(`00010001 02  ${note}`);
     expect([Buffer.from(encodeItems([], exits)), decodeNotes(bytes)]).toEqual([bytes, { ...NO_NOTES, ...exits }]);
   });
 

@@ -9,6 +9,7 @@
  *     ( 05  count: int32  run: int8 )?         ours: `Crashes`; the run is 0 for none, 1 shared, 2 alone.
  *                                              Without a run, 2 + `trials` + 8 × `peeks` stands there. 0.2.0 reads
  *                                              that as none, and 0.3.0 as trials, which it keeps
+ *     ( 06  peeks: int8 )?                     ours, if it is the only note. Earlier versions then read none, which is right
  *
  * One item `hey` is `00 01 00 01 01 00 00 00 03 68 65 79 02`. All numbers are big-endian.
  */
@@ -21,9 +22,11 @@ const END = 2;
 const ATTEMPTS = 3;
 const ID = 4;
 const CRASHES = 5;
+const PEEKS = 6;
 const ITEM_HEADER_BYTES = 5;
 const ATTEMPTS_BYTES = 13;
 const CRASHES_BYTES = 6;
+const PEEKS_BYTES = 2;
 const RUNS = ['none', 'shared', 'alone'] as const;
 const LAST_RUN = RUNS.length - 1;
 /** An item has fewer trials than this. */
@@ -45,6 +48,8 @@ export const NO_NOTES: ItemNotes = { attempts: NO_ATTEMPTS, id: undefined, crash
 /** The data of a znode that holds these items. */
 export function encodeItems(payloads: readonly Uint8Array[], notes: Partial<ItemNotes> = NO_NOTES): Uint8Array {
   const { attempts = NO_ATTEMPTS, crashes = NO_CRASHES, trials = 0, peeks = 0 } = notes;
+  const hasOthers = attempts.failed + crashes.count + trials > 0 || crashes.run !== 'none' || notes.id !== undefined;
+  if (peeks > 0 && !hasOthers) return Buffer.concat([encodeItems(payloads), Uint8Array.of(PEEKS, peeks)]);
   const id = notes.id === undefined ? undefined : Buffer.from(notes.id);
   const exits = trials + PEEK_UNIT * peeks;
   const run = crashes.run === 'none' && exits > 0 ? LAST_RUN + exits : RUNS.indexOf(crashes.run);
@@ -96,6 +101,7 @@ export function decodeNotes(data: Uint8Array): ItemNotes {
   if (at === data.length) return NO_NOTES;
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   const isNext = (tag: number, size: number) => bytes[at] === tag && at + size <= bytes.length;
+  if (bytes[at] === PEEKS && at + PEEKS_BYTES === bytes.length) return { ...NO_NOTES, peeks: bytes[at + 1] };
   let { attempts, id, crashes, trials, peeks } = NO_NOTES;
   if (isNext(ATTEMPTS, ATTEMPTS_BYTES) && bytes.readInt32BE(at + 1) > 0) {
     attempts = { failed: bytes.readInt32BE(at + 1), retryAt: Number(bytes.readBigInt64BE(at + 5)) };
