@@ -75,8 +75,8 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (name, withLock) => {
     expect(seen).toEqual({ begun: 1, finished: 0 });
   });
 
-  // The next waiter of these needs more round trips than the release, so the drain is over by then.
-  const handsOverInTime = !/lease|semaphore|list/.test(name);
+  // The next waiter of a semaphore needs more round trips than the release, so the drain is over by then.
+  const handsOverInTime = !/lease|semaphore/.test(name);
   /** Nothing shows how the holder of a handle has ended. */
   const hasCallback = name !== 'a handle';
 
@@ -112,9 +112,9 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (name, withLock) => {
     expect(await drainWaiters(work)).toMatchObject({ begun: count, finished: count });
   });
 
-  it('starts no waiter in the last second before the deadline', async () => {
-    const { begun, finished } = await drainWaiters(({ sleep }) => sleep(450), { timeoutMs: 2000 });
-    expect([begun, finished]).toEqual(handsOverInTime ? [4, 4] : [1, 1]);
+  it('starts no waiter once the signals of a deadline have fired', async () => {
+    const { begun, finished } = await drainWaiters(({ sleep }) => sleep(2200), { timeoutMs: 8000 });
+    expect([begun, finished]).toEqual(handsOverInTime ? [3, 3] : [1, 1]);
   });
 
   it('interrupts one more holder behind one that returns at its signal', async () => {

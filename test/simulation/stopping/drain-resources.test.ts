@@ -145,6 +145,24 @@ describe('a shutdown', () => {
     expect(started).toHaveLength(count);
   });
 
+  it('starts no job for two reads at once', async () => {
+    const { jobs, sleep, started, shutDown } = await service();
+    await shutDown(async () => {
+      const { id } = await jobs.add('a');
+      await Promise.all([jobs.getJob(id), jobs.getJob(id), sleep(3000)]);
+    });
+    expect(started).toEqual([]);
+  });
+
+  it('serves a poller that never pauses', async () => {
+    const { jobs, shutDown } = await service();
+    const seconds = await shutDown(async () => {
+      const { id } = await jobs.add('a');
+      while ((await jobs.getJob(id)).state !== 'done');
+    });
+    expect(seconds).toBe(1);
+  });
+
   it('serves a poller that reads every 3 s', async () => {
     const { jobs, sleep, shutDown } = await service();
     const seconds = await shutDown(async () => {
