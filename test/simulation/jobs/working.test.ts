@@ -287,11 +287,12 @@ describe('consuming', () => {
     expect(results).toEqual(Array(4).fill('second'));
   });
 
-  it('a loop settles its jobs, and the one that it leaves uses its attempt', async () => {
-    const { run, jobs, counts } = await withJobs();
+  it('a loop settles its jobs, and the one that it leaves after some work uses its attempt', async () => {
+    const { run, jobs, sleep, counts } = await withJobs();
     await run.perform(() => jobs.addBulk(['complete', 'fail', 'leave'].map((data) => ({ data }))));
     await run.perform(async () => {
       for await (const { data, complete, fail } of jobs.consume({ attempts: 1 })) {
+        await sleep(10);
         if (data === 'leave') break;
         await (data === 'fail' ? fail(new Error(data)) : complete(data));
       }

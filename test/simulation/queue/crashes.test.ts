@@ -63,7 +63,9 @@ it('a release, a failed attempt, an unused prefetch and a dropped connection are
   const stored = run.textAt('/queue/queue-0000000001');
   const options = { maxCrashes: 1, maxAttempts: 9, retryPauseMs: 0 };
   const prefetching = consumerOf(queue, { ...options, prefetch: 2 });
-  await run.perform(() => next(prefetching).then(() => prefetching.return?.()));
+  await run.perform(() => next(prefetching));
+  await run.runFor(10);
+  await run.perform(() => prefetching.return?.());
   expect(errors.splice(0).map(String)).toEqual([expect.stringContaining('without settling')]);
   expect(run.textAt('/queue/queue-0000000001')).toBe(stored);
   const consumer = consumerOf(queue, options);
