@@ -259,6 +259,16 @@ describe('a drain, with several locks,', () => {
   });
 });
 
+it('a drain waits for no hand-over in an outage', async () => {
+  const { run, sleep, drain } = await stage();
+  for (let count = 0; count < 2; count++)
+    new InterProcessMutex(run.client, '/w').using(() => sleep(5000)).catch(() => undefined);
+  await run.runFor(100);
+  run.world.network.partition(['c1'], ['s1']);
+  await run.runFor(4650);
+  expect(await drain({ timeoutMs: 25_000 })).toBeLessThanOrEqual(500);
+});
+
 it('a drain fails no change of an atomic value that waits for its lock', async () => {
   const { run, sleep, drain } = await stage();
   const options = { retry: new RetryNTimes(0, 0), promotedToLock: { path: '/lock', timeoutMs: 60_000 } };
