@@ -2,11 +2,11 @@
  * Lets a worker stand by for the delayed jobs without a watch. With one, each job costs two events for each worker. So
  * while many jobs arrive, the worker lists them at intervals instead, which costs two requests however many there were.
  *
- * What must always hold: it polls only while the lists are short beside the events that they save.
+ * What must always hold: the longer the lists and the larger the fleet, the rarer the looks. So the fleet reads no more in all.
  */
 import { Reader } from '../../requests/reader.ts';
 import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
-import { NAME_BYTES, NAMES_PER_MS, sum } from '../store/listing.ts';
+import { NAME_BYTES, sum } from '../store/listing.ts';
 import { readPrefixed, timeOf } from '../store/ticket.ts';
 import { headStartMsOf, type MaintenanceScope } from './scope.ts';
 
@@ -18,10 +18,12 @@ const ARRIVALS_MAX = 4;
 const QUIET_MS = 3_000;
 /** A worker that has found an overdue job keeps its watch for so long. */
 const NEEDED_MS = 5_000;
-/** The events of a job cost about as much as so many names in a list. */
-const NAMES_PER_ARRIVAL = 64;
+/** All workers together list about so many names. */
+const NAMES_PER_MS = 1;
 /** A worker lists the delayed jobs each time that it begins to stand by. With more, it leaves them to the others. */
 export const STANDBY_TICKETS_MAX = 4_096;
+/** A worker that polls then only counts them, so often. */
+const RECOUNT_MS = 60_000;
 
 /** Times are by the monotonic clock. */
 export class DelayPolling {
@@ -43,11 +45,11 @@ export class DelayPolling {
     return this.#look !== undefined;
   }
 
-  /** Whether a worker that watches so many tickets should give its watch up. */
-  isCheaper(tickets: number): boolean {
+  /** Whether a worker that has a watch should give it up. */
+  get isCheaper(): boolean {
     const now = this.#scope.client.clock.now();
     if (now >= this.#countedFrom + LOOK_MS.least || now < this.#neededAt + NEEDED_MS) return false;
-    return this.#arrivals >= Math.max(ARRIVALS_MAX, tickets > STANDBY_TICKETS_MAX ? 0 : tickets / NAMES_PER_ARRIVAL);
+    return this.#arrivals >= ARRIVALS_MAX;
   }
 
   /** How to wait for the next look. */
@@ -67,8 +69,8 @@ export class DelayPolling {
     this.#neededAt = this.#scope.client.clock.now();
   }
 
-  begin(): void {
-    this.#look = { at: this.#drawTime(0) };
+  begin(tickets: number): void {
+    this.#look = { at: this.#drawTime(this.#listMsOf(tickets)) };
   }
 
   end(): void {
@@ -76,7 +78,7 @@ export class DelayPolling {
     this.#arrivals = 0;
   }
 
-  /** Looks if it is time. Ends the polling if a job is overdue, if the lists are too long, if the queue is quiet, or if the worker is now in front. */
+  /** Looks if it is time. Ends the polling if a job is overdue, if the queue is quiet, or if the worker is now in front. */
   async step(): Promise<void> {
     const { client, layout, roster, commits } = this.#scope;
     const last = this.#look;
@@ -90,8 +92,10 @@ export class DelayPolling {
     );
     const tickets = sum(folders.map(({ numChildren }) => numChildren));
     const changes = sum(folders.map(({ cversion }) => cversion));
-    const worthListing = NAMES_PER_ARRIVAL * (ARRIVALS_MAX + changes - (last.changes ?? 0));
-    if (tickets > Math.min(worthListing, STANDBY_TICKETS_MAX)) return this.end();
+    if (tickets > STANDBY_TICKETS_MAX) {
+      this.#look = { at: this.#drawTime(RECOUNT_MS) };
+      return;
+    }
     const now = client.clock.now();
     if (changes !== last.changes) this.#changedAt = now;
     if (now >= this.#changedAt + QUIET_MS || roster.isInFront) return this.end();
@@ -104,7 +108,11 @@ export class DelayPolling {
       this.noteOverdue();
       return this.end();
     }
-    this.#look = { at: this.#drawTime((tickets * roster.workers.length) / NAMES_PER_MS), changes };
+    this.#look = { at: this.#drawTime(this.#listMsOf(tickets)), changes };
+  }
+
+  #listMsOf(tickets: number): number {
+    return (Math.min(tickets, STANDBY_TICKETS_MAX) * this.#scope.roster.workers.length) / NAMES_PER_MS;
   }
 
   /** Chance keeps the workers apart. */

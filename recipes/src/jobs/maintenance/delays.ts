@@ -115,8 +115,8 @@ export class Delays {
     const [standby, polling] = [this.#standby, this.#polling];
     if (!standby.standsBy) return false;
     if (this.#index.followed.length > 0) {
-      const tickets = sum([...this.#index.occupied].map(({ length }) => length));
-      if (standby.mayPoll && !roster.isInFront && polling.isCheaper(tickets)) polling.begin();
+      if (standby.mayPoll && !roster.isInFront && polling.isCheaper)
+        polling.begin(sum([...this.#index.occupied].map(({ length }) => length)));
       return !polling.isOn;
     }
     await polling.step();

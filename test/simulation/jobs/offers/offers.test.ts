@@ -204,6 +204,15 @@ it('a new worker stands by behind killed ones, also among thousands of delayed j
   expect(await waitOf(0, { delayMs: 500 })).toBeLessThan(4_500);
 });
 
+it('the workers stand by again after a spike of delayed jobs', { tags: ['long'] }, async () => {
+  const { world, producer, byRank, waitOf } = await withFleet({ workers: 8, concurrency: 50 });
+  const spike = Array.from({ length: 4_500 }, () => ({ data: 'spike 0', delayMs: 10_000 }));
+  await producer.perform(() => producer.jobs.addBulk(spike));
+  await world.runFor(100_000);
+  for (const { process } of (await byRank()).slice(0, -1)) world.kill(process);
+  expect(await waitOf(0, { delayMs: 500 })).toBeLessThan(2_500);
+});
+
 it('the workers send nothing again after a stream of delayed jobs', async () => {
   const { world, load, costOf } = await withFleet({ workers: 8 });
   await load(20, 50, 0, undefined, { delayMs: 200 });
