@@ -1,5 +1,6 @@
 /** The producers and workers of one job queue in a {@link RecipeWorld}, with the checks that all hardships share. */
 import { hasCode, isRetryable } from 'zookeeper-client-ts';
+import { getOrCreate } from 'zookeeper-client-ts/internal';
 import {
   type AddedJob,
   type JobOptions,
@@ -62,6 +63,8 @@ export class JobService {
   readonly #options: JobServiceOptions;
   readonly #log: string;
   readonly #wait: Wait;
+  /** For each queue object: the latest task that was to replace each id. */
+  readonly #replacing = new WeakMap<Queue, Map<string | undefined, NewTask>>();
   readonly #producing = new Set<Actor>();
   #count = 0;
 
@@ -100,10 +103,15 @@ export class JobService {
   }
 
   async add(queue: Queue, tasks: readonly NewTask[]): Promise<AddedJob<string>[]> {
+    for (const task of tasks)
+      if (task.ifKnown === 'replace') getOrCreate(this.#replacing, queue, () => new Map()).set(task.id, task);
     const added = await queue.addBulk(tasks);
     for (const [index, { outcome }] of added.entries()) {
       this.#run.mark(outcome);
-      if (outcome !== 'ignored') this.added.add(tasks[index]?.data.value ?? '');
+      const task = tasks[index] as NewTask;
+      // A later call on the same object may have replaced it in the same transaction, so that no record ever showed it.
+      const mayBeUnseen = task.ifKnown === 'replace' && this.#replacing.get(queue)?.get(task.id) !== task;
+      if (outcome !== 'ignored' && !mayBeUnseen) this.added.add(task.data.value);
     }
     return added;
   }
