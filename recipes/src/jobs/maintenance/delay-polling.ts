@@ -10,7 +10,7 @@ import { NAME_BYTES, sum } from '../store/listing.ts';
 import { readPrefixed, timeOf } from '../store/ticket.ts';
 import { headStartMsOf, type MaintenanceScope } from './scope.ts';
 
-/** The longest time between two looks. A large fleet takes longer, so that it sends no more in all. */
+/** The longest time between two looks at a short list. A large fleet takes longer, so that it sends no more in all. */
 const LOOK_MS = { least: 2_000, perWorker: 20 };
 /** So many jobs within the time of a look have cost more than it does to end a watch and set it again. */
 const ARRIVALS_MAX = 4;
