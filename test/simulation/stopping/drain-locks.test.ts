@@ -112,6 +112,13 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (name, withLock) => {
     expect(await drainWaiters(work)).toMatchObject({ begun: count, finished: count });
   });
 
+  it('waits for a long callback that it has let begin, also with an inner lock', async () => {
+    let calls = 0;
+    const work = ({ sleep, client }) => (calls++ ? sleep(9000).then(() => takeInner(client)) : sleep(20));
+    const count = handsOverInTime ? 2 : 1;
+    expect(await drainWaiters(work)).toMatchObject({ begun: count, finished: count });
+  });
+
   it('starts no waiter once the signals of a deadline have fired', async () => {
     const { begun, finished } = await drainWaiters(({ sleep }) => sleep(2200), { timeoutMs: 8000 });
     expect([begun, finished]).toEqual(handsOverInTime ? [3, 3] : [1, 1]);
@@ -257,6 +264,49 @@ describe('a drain, with several locks,', () => {
     });
     expect(count).toBe(6);
   });
+});
+
+describe.each([
+  ['a read-write lock', (client, mode, work) => new InterProcessReadWriteLock(client, '/w')[`${mode}Lock`].using(work)],
+  [
+    'a web lock',
+    (client, mode, work) =>
+      lockManager(client, '/w').request('a', { mode: mode === 'read' ? 'shared' : 'exclusive' }, work),
+  ],
+])('a drain, with eleven readers behind a writer of %s,', (_, withLock) => {
+  it.each([
+    ['runs those together that take no signal', (_, sleep) => sleep(2000), { begun: 11, interrupted: 0 }],
+    [
+      'runs short ones that take their signals',
+      ({ signal }, sleep) => signal && sleep(20),
+      { begun: 11, interrupted: 0 },
+    ],
+    ['interrupts only one', ({ signal }) => aborted(signal).then(() => 'interrupted'), { begun: 1, interrupted: 1 }],
+  ])('%s', async (_, read, expected) => {
+    const { run, sleep, warnings, drain } = await stage();
+    const seen = { begun: 0, interrupted: 0 };
+    void withLock(run.client, 'write', ({ signal }) => aborted(signal));
+    await run.runFor(100);
+    const reads = Array.from({ length: 11 }, () =>
+      withLock(run.client, 'read', async (held) => {
+        seen.begun++;
+        if ((await read(held, sleep)) === 'interrupted') seen.interrupted++;
+      }),
+    );
+    const settled = Promise.allSettled(reads);
+    await run.runFor(250);
+    await drain();
+    await run.perform(() => run.client.close().then(() => settled));
+    expect([seen, warnings.filter((line) => line.includes('time is up'))]).toEqual([expected, []]);
+  });
+});
+
+it('a drain waits no longer than for a job for a holder that it has let begin', async () => {
+  const { run, sleep, warnings, drain } = await stage();
+  for (const ms of [300, 60_000]) new InterProcessMutex(run.client, '/w').using(() => sleep(ms)).catch(() => undefined);
+  await run.runFor(100);
+  expect(await drain()).toBeCloseTo(25_000, -2);
+  expect(warnings.filter((line) => line.includes('time is up'))).toHaveLength(1);
 });
 
 it('a drain waits for no hand-over in an outage', async () => {
