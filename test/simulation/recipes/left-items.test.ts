@@ -343,6 +343,20 @@ describe('a stream of jobs that ends right after its queue was closed', () => {
     );
     expect(await outcome()).toEqual({ done: GOOD, failed: [] });
   });
+
+  it('never delays its job if it completes', async () => {
+    const { run, lines } = await setUp(jobs, ['a']);
+    let received = 0;
+    for (let count = 0; count < 6; count++) {
+      const [queue, stop] = [jobs.open(run.client), new Subject()];
+      messages$(queue, jobs.attempts(1))
+        .pipe(takeUntil(stop))
+        .subscribe(() => received++);
+      await run.runFor(200);
+      await run.perform(() => Promise.all([queue.close(), stop.next(true)]));
+    }
+    expect([received, lines.filter((line) => /settl/.test(line))]).toEqual([6, []]);
+  });
 });
 
 describe('without a limit', () => {
