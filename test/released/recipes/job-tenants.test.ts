@@ -102,6 +102,23 @@ describeOnly('dd7f5f9', 'a job queue beside a version without tenants', () => {
   });
 });
 
+describeOnly('adaec5b', 'a job queue beside a version that gives a lowered rate a new burst', () => {
+  it('makes no newer worker wait for that burst', async () => {
+    const { old, queue } = await openBoth();
+    const limit = (max) => queue.configure({ rate: { max, perMs: 60_000, burst: 12 } });
+    await limit(70);
+    await queue.addBulk(Array.from({ length: 40 }, (_, data) => ({ data })));
+    const starts = { old: 0, current: 0 };
+    const stop = old.work(() => starts.old++);
+    await expect.poll(() => starts.old).toBeGreaterThanOrEqual(12);
+    await limit(60);
+    await expect.poll(() => starts.old).toBeGreaterThanOrEqual(24);
+    await stop();
+    queue.work(() => starts.current++);
+    await expect.poll(() => starts.current, { timeout: 6_000 }).toBeGreaterThan(0);
+  });
+});
+
 function open({ JobQueue, client }) {
   const queue = new JobQueue(client, PATH, { partitions: 1 });
   // The failure is meant.

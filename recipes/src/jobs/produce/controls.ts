@@ -5,7 +5,7 @@ import { atExactVersion, tryTransaction } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { Reader } from '../../requests/reader.ts';
 import { takeTurn } from '../../waiting/take-turn.ts';
-import { LATEST_WORKER_MARK, wouldDisobey } from '../store/extension.ts';
+import { BURST_WORKER_MARK, LATEST_WORKER_MARK, wouldDisobey } from '../store/extension.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { createOp, deleteOp, type JobLayout, unchangedOp, writeOp } from '../store/layout.ts';
 import { warnOfLifted } from '../store/lifted-limits.ts';
@@ -125,6 +125,8 @@ async function readCount(
   former: Counted | undefined,
   { conflicts }: Tries,
 ): Promise<{ former: Counted; checks: TransactionOp[] } | undefined> {
+  // A worker of 0.3.0 would take a new burst all the same, and the others would have to make up for it.
+  if (!(await reader.children(layout.workers)).every((name) => name.endsWith(LATEST_WORKER_MARK))) return undefined;
   const [parent, own] = await Promise.all([reader.data(layout.extension), reader.data(layout.rate)]);
   if (parent === undefined || own === undefined) return undefined;
   const { stat } = own;
@@ -137,6 +139,6 @@ async function readCount(
 /** One that joins after this list can't read the new settings. @throws RecipeStateError */
 async function checkWorkers(reader: Reader, layout: JobLayout, features: readonly string[]): Promise<void> {
   if (features.length === 0) return;
-  const earlier = (await reader.children(layout.workers)).filter((name) => !name.endsWith(LATEST_WORKER_MARK));
+  const earlier = (await reader.children(layout.workers)).filter((name) => !name.endsWith(BURST_WORKER_MARK));
   if (earlier.length > 0) throw await wouldDisobey(reader, layout, features.join(' and '), earlier);
 }

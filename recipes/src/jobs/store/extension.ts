@@ -15,7 +15,9 @@ import { changeSettings } from './settings.ts';
 /** The end of the name of a worker that knows layout 2. */
 export const WORKER_MARK = '_2';
 /** The same for one that also knows bursts, and keys without an order. Version 0.2.0 must still find its own mark. */
-export const LATEST_WORKER_MARK = `_${WORKER_MARK}`;
+export const BURST_WORKER_MARK = `_${WORKER_MARK}`;
+/** The same for one that also goes on from the count of a lowered rate. */
+export const LATEST_WORKER_MARK = `_${BURST_WORKER_MARK}`;
 const NAMED_MAX = 3;
 
 /**
