@@ -167,12 +167,8 @@ export class JobChecker {
     const [value = '', token = '', key] = entry.split(' ');
     if (this.fates.get(value) === 'completed') run.violation(`J-ONCE: ${value} is completed twice`);
     const serial = this.#serials.get(value) ?? 'unknown';
-    const [ticket, holder] = [...this.#claims].find(([name]) => name.includes(serial)) ?? [];
-    // A worker that takes a job again after its claim was deleted by hand makes the same znode, and either run may end it.
-    const isMadeAgain = (path: string) => path.startsWith(`${this.#queue}/running/`) && path.endsWith(`-${ticket}`);
-    const mayBeEarlier = holder !== undefined && holder > BigInt(token);
-    if (holder !== BigInt(token) && !(mayBeEarlier && [...(this.#options.deletedByHand ?? [])].some(isMadeAgain)))
-      run.violation(`J-HOLDER: ${value} is completed with token ${token}, not ${holder}`);
+    const holder = [...this.#claims].find(([ticket]) => ticket.includes(serial))?.[1];
+    if (holder !== BigInt(token)) run.violation(`J-HOLDER: ${value} is completed with token ${token}, not ${holder}`);
     this.fates.set(value, 'completed');
     run.mark('completed');
     const joinedAt = this.#joinedAt.get(value) ?? 0n;

@@ -273,6 +273,20 @@ describe('control', () => {
   });
 });
 
+it('a run whose claim was deleted by hand is lost when its worker takes the job again', async () => {
+  const { run, jobs, info } = await withJobs();
+  await run.perform(() => jobs.add('a', { id: 'a' }));
+  const loop = jobs.consume({ concurrency: 2 })[Symbol.asyncIterator]();
+  const { value: first } = await run.perform(() => loop.next());
+  await run.perform(() => run.client.delete(`/jobs/running/${run.childrenAt('/jobs/running')[0]}`));
+  const { value: second } = await run.perform(() => loop.next());
+  expect([first.signal.reason?.reason, second.signal.aborted]).toEqual(['NODE_DELETED', false]);
+  for (const call of [() => first.update('b'), () => first.complete('first')])
+    expect(await run.perform(() => call().catch(({ code }) => code))).toBe('OWNERSHIP_LOST');
+  await run.perform(() => second.complete('second'));
+  expect(await info('a')).toMatchObject({ state: 'done', data: 'a', result: 'second' });
+});
+
 describe('consuming', () => {
   it('workers that share a client and a namespace stop one at a time', async () => {
     const { run } = await withJobs();

@@ -17,7 +17,8 @@ export async function updateRun(run: Run, data: Uint8Array): Promise<'stored' | 
     apply(draft) {
       const job = draft.job(layout, id, { version: run.version, record: run.record, claim, place: undefined });
       const { record } = job;
-      if (!isClaimed || record === undefined) throw new OwnershipLostError(claim.path, 'NODE_DELETED');
+      if (!isClaimed || run.isSuperseded || record === undefined)
+        throw new OwnershipLostError(claim.path, 'NODE_DELETED');
       if (record.isCancelled || record.cancelledRun === serial) return 'cancelled';
       if (record.ticket.name !== name) return 'replaced';
       draft.amend(job, { ...record, data }, claim);

@@ -85,6 +85,8 @@ export class Claimer<T, Result> implements AttemptScope<T> {
   readonly #isolation: WorkerIsolation;
   /** The attempts that have not ended. */
   readonly #running = new ChurnMap<RunningJob<T, Result>, Ownership>();
+  /** The latest of them for each claim's path. */
+  readonly #byClaim = new ChurnMap<string, RunningJob<T, Result>>();
   /** By the job's id: the last ticket that was gone when we came for it. */
   readonly #missed = new Map<string, { readonly serial: string; readonly at: number }>();
   #isLost = false;
@@ -132,7 +134,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
 
   /** Fires the signal of the job that runs under this claim. False if there is none. */
   cancel(claimPath: string): boolean {
-    const running = [...this.#running.keys()].find(({ held }) => held.path === claimPath);
+    const running = this.#byClaim.get(claimPath);
     running?.onCancelled();
     return running !== undefined;
   }
@@ -201,6 +203,8 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     let isClaimed = false;
     lane.claims++;
     try {
+      const earlier = this.#byClaim.get(planned.path);
+      if (earlier !== undefined && !(await this.#reader.has(planned.path))) earlier.onSuperseded();
       isClaimed = await commits.commit(change);
       picked.isGone ||= change.isPostponed;
     } catch (error) {
@@ -220,6 +224,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     const unread = {
       layout,
       claim: change.claim,
+      isSuperseded: false,
       commits,
       writer,
       startedAt: lane.sender.time,
@@ -294,7 +299,11 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     const { held, ended } = running;
     held.onEnd(() => run.leave(ended));
     this.#running.set(running, held);
-    void ended.then(() => this.#running.delete(running));
+    this.#byClaim.set(claim.path, running);
+    void ended.then(() => {
+      this.#running.delete(running);
+      if (this.#byClaim.get(claim.path) === running) this.#byClaim.delete(claim.path);
+    });
     if (this.#isLost) held.end('NODE_DELETED');
     const onHandOut = () => running.onHandOut();
     const giveBack = () => void held.release();
