@@ -264,24 +264,19 @@ describe('the limits for a key', () => {
     expect(run.childrenAt(`${EXTRAS}/seats`)).toEqual([]);
   });
 
-  it.each<[JobLimits['perKey'], number[]]>([
-    // It may be claimed while the last job is still blocked by the one before it.
-    [undefined, [19, 20]],
-    [{ fair: true }, [2]],
-    [{ fair: true, concurrency: 2 }, [2]],
-  ])('of %o put a small tenant behind %j jobs of large ones', async (perKey, places) => {
-    const { run, jobs, sleep, add, addEach } = await withLimits({ perKey });
-    for (const key of ['a', 'b'])
-      await addEach(
-        numbers(10).map((n) => key + n),
-        'ok',
-        { key },
-      );
+  it.each<[JobLimits['perKey'], number]>([
+    [undefined, 20],
+    [{ fair: true }, 2],
+    [{ fair: true, concurrency: 2 }, 2],
+  ])('of %o put a small tenant behind %d jobs of large ones', async (perKey, place) => {
+    const { run, jobs, sleep, add } = await withLimits({ perKey });
+    // In turn, so that the next job is never one that waits for the running one.
+    for (const n of numbers(10)) for (const key of ['a', 'b']) await add(key + n, 'ok', { key });
     await add('small', 'ok', { key: 'c' });
     const order: string[] = [];
     jobs.work(({ id }) => order.push(id) && sleep(10));
     await run.runFor(1_000);
-    expect([order.length, order.indexOf('small')]).toEqual([21, expect.toBeOneOf(places)]);
+    expect([order.length, order.indexOf('small')]).toEqual([21, place]);
     expect(order.filter((id) => id.startsWith('a'))).toEqual(numbers(10).map((n) => `a${n}`));
   });
 });
