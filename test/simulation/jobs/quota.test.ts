@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { JobOptions } from 'zookeeper-recipes-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { numbers } from '../../support/recipes/queue.fixture.ts';
+import { ageZnodes } from '../../support/simulator/old-age.ts';
 import { NO_JOBS, newJobs, treeAt, withJobs } from './jobs.fixture.ts';
 
 type Limit = 'count' | 'byte';
@@ -123,6 +124,19 @@ describe('a full queue', () => {
     });
     await run.runFor(2_000);
     expect(attempts).toEqual([1, 2]);
+  });
+
+  it('with a quota of bytes ends a job whose record has the version -1', async () => {
+    const { run, jobs, others, counts } = await withJobs();
+    ageZnodes(run.server.database.tree, { versionEnd: -1, stepsMax: 1 });
+    await run.performElsewhere(() => others.add('a', { id: 'a' }));
+    const record = '/jobs/jobs/a';
+    const stat = await run.performElsewhere(() => run.other.setData(record, run.textAt(record) ?? ''));
+    expect(stat.version).toBe(-1);
+    await setQuota(run, 'byte', 1);
+    jobs.work(() => undefined);
+    await run.runFor(2_000);
+    expect(await counts()).toEqual(NO_JOBS);
   });
 
   it('that had no room for an intake does not report the tickets that its worker has shed as lost', async () => {
