@@ -13,6 +13,8 @@ import { JobService, type NewTask, Planned, type Queue } from './job-service.fix
 const file = 'test/simulation/jobs/hardship/quotas.test.ts';
 const SEEDS = 40;
 const WORKERS = 3;
+const CONCURRENCY_MAX = 4;
+const KEYS = 4;
 const BULK_MAX = 30;
 /**
  * Beyond the empty queue. The servers let a whole bulk pass if its first znode fits. Its records, and those of the jobs
@@ -69,7 +71,12 @@ class Quota {
 
   async #work(actor: Actor, queue: Queue): Promise<void> {
     if (this.#workersJoinLate) await actor.pause([2_000, 3_000]);
-    const options = { concurrency: actor.between([1, 4]), attempts: 2, retryPauseMs: 100, maxCrashes: 100 };
+    const options = {
+      concurrency: actor.between([1, CONCURRENCY_MAX]),
+      attempts: 2,
+      retryPauseMs: 100,
+      maxCrashes: 100,
+    };
     await this.service.work(actor, queue, options, async ({ attempt }) => {
       this.run.perhapsFreeze(actor);
       await actor.pause([50, 350]);
@@ -83,7 +90,7 @@ class Quota {
     if (this.#max === undefined && (!this.#isLate || service.checker.stored.length >= BACKLOG_MAX)) return;
     const tasks = Array.from({ length: actor.between([1, this.#bulkMax]) }, () =>
       service.newTask({
-        key: actor.chance(this.#keyShare) ? `K${actor.between([0, 3])}` : undefined,
+        key: actor.chance(this.#keyShare) ? `K${actor.between([0, KEYS - 1])}` : undefined,
         delayMs: actor.chance(0.1) ? actor.between([1, DELAY_MS_MAX]) : 0,
       }),
     );
@@ -146,6 +153,12 @@ class Quota {
     const max = Math.max(folders + ROOM[this.#limit], Math.floor((usage * actor.between([70, 110])) / 100));
     if (max < usage) run.mark('a quota below the usage');
     await this.service.insist(() => this.#setQuota(actor, max));
+    // A fault may have delayed the quota while producers went on. It must still be the least one that the manual names.
+    const unfinished = this.service.checker.stored.filter(({ hasEnded }) => !hasEnded).length;
+    const least = folders + unfinished + KEYS + WORKERS * CONCURRENCY_MAX + 3;
+    if (this.#limit !== 'count' || max >= least) return;
+    run.mark('a quota came too late for its jobs');
+    await this.service.insist(() => this.#setQuota(actor, least));
   }
 
   async #setQuota({ client }: Actor, max: number): Promise<void> {
