@@ -114,7 +114,8 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (name, withLock) => {
 
   it('waits for a long callback that it has let begin, also with an inner lock', async () => {
     let calls = 0;
-    const work = ({ sleep, client }) => (calls++ ? sleep(9000).then(() => takeInner(client)) : sleep(20));
+    const work = ({ sleep, client }) =>
+      calls++ ? sleep(hasCallback ? 9000 : 1500).then(() => takeInner(client)) : sleep(20);
     const count = handsOverInTime ? 2 : 1;
     expect(await drainWaiters(work)).toMatchObject({ begun: count, finished: count });
   });
@@ -307,6 +308,42 @@ it('a drain waits no longer than for a job for a holder that it has let begin', 
   await run.runFor(100);
   expect(await drain()).toBeCloseTo(25_000, -2);
   expect(warnings.filter((line) => line.includes('time is up'))).toHaveLength(1);
+});
+
+describe('a drain that has let a holder begin', () => {
+  /** Starts `late` behind a short callback, and a new one of 600 ms under another lock every 400 ms. */
+  async function drainBeside(late) {
+    const { run, sleep, drain } = await stage();
+    const seen = { begun: 0, finished: 0 };
+    void new InterProcessMutex(run.client, '/w').using(() => sleep(300));
+    await run.runFor(50);
+    late(new InterProcessMutex(run.client, '/w'), sleep).catch(() => undefined);
+    void (async () => {
+      await sleep(300);
+      for (let name = 0; run.client.lifecycle !== 'STOPPED'; name++) {
+        const work = () => {
+          seen.begun++;
+          return sleep(600).then(() => seen.finished++);
+        };
+        new InterProcessMutex(run.client, `/new${name}`).using(work).catch(() => undefined);
+        await sleep(400);
+      }
+    })();
+    await run.runFor(50);
+    const ms = await drain();
+    const atEnd = { ...seen };
+    await run.perform(() => run.client.close());
+    return { ms, ...atEnd };
+  }
+
+  it.each([
+    ['a long callback', (mutex, sleep) => mutex.using(() => sleep(5000)), 6000],
+    ['a handle that is held for life', (mutex) => mutex.acquire(), 3000],
+  ])('cuts off no callback that begins beside %s, and ends', async (_, late, msMax) => {
+    const { begun, finished, ms } = await drainBeside(late);
+    expect([begun > 2, finished]).toEqual([true, begun]);
+    expect(ms).toBeLessThan(msMax);
+  });
 });
 
 it('a drain waits for no hand-over in an outage', async () => {
