@@ -103,15 +103,17 @@ describeOnly('dd7f5f9', 'a job queue beside a version without tenants', () => {
 });
 
 describeOnly('adaec5b', 'a job queue beside a version that gives a lowered rate a new burst', () => {
-  it('makes no newer worker wait for that burst', async () => {
+  it.each(['before', 'after'])('makes no newer worker wait for the burst of one that joined %s', async (when) => {
     const { old, queue } = await openBoth();
     const limit = (max) => queue.configure({ rate: { max, perMs: 60_000, burst: 12 } });
     await limit(70);
     await queue.addBulk(Array.from({ length: 40 }, (_, data) => ({ data })));
     const starts = { old: 0, current: 0 };
-    const stop = old.work(() => starts.old++);
+    let stop = old.work(() => starts.old++);
     await expect.poll(() => starts.old).toBeGreaterThanOrEqual(12);
+    if (when === 'after') await stop();
     await limit(60);
+    if (when === 'after') stop = old.work(() => starts.old++);
     await expect.poll(() => starts.old).toBeGreaterThanOrEqual(24);
     await stop();
     queue.work(() => starts.current++);
