@@ -281,6 +281,9 @@ it('a run whose claim was deleted by hand is lost when its worker takes the job 
   await run.perform(() => run.client.delete(`/jobs/running/${run.childrenAt('/jobs/running')[0]}`));
   const { value: second } = await run.perform(() => loop.next());
   expect([first.signal.reason?.reason, second.signal.aborted]).toEqual(['NODE_DELETED', false]);
+  await run.perform(() => first.progress('late'));
+  await run.runFor(100);
+  expect((await info('a'))?.progress).toBeUndefined();
   for (const call of [() => first.update('b'), () => first.complete('first')])
     expect(await run.perform(() => call().catch(({ code }) => code))).toBe('OWNERSHIP_LOST');
   await run.perform(() => second.complete('second'));
