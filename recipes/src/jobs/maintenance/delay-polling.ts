@@ -78,7 +78,7 @@ export class DelayPolling {
     this.#arrivals = 0;
   }
 
-  /** Looks if it is time. Ends the polling if a job is overdue, if the queue is quiet, or if the worker is now in front. */
+  /** Looks if it is time. Ends the polling if a job is overdue, or if the queue is quiet. */
   async step(): Promise<void> {
     const { client, layout, roster, commits } = this.#scope;
     const last = this.#look;
@@ -98,7 +98,7 @@ export class DelayPolling {
     }
     const now = client.clock.now();
     if (changes !== last.changes) this.#changedAt = now;
-    if (now >= this.#changedAt + QUIET_MS || roster.isInFront) return this.end();
+    if (now >= this.#changedAt + QUIET_MS) return this.end();
     if (tickets > 0 && !commits.time.isKnown) await commits.readTime();
     // Before the lists, so that slow ones make no job seem overdue.
     const overdueAt = commits.time.earliest - headStartMsOf(roster);

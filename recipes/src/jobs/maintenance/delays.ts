@@ -61,7 +61,7 @@ export class Delays {
     // Jobs that were delayed before may hold their keys.
     if (roster.hasTenants && !this.#hasTenants) index.outdate();
     this.#hasTenants = roster.hasTenants;
-    if (isAmongFirst(roster) || !this.#standby.mayPoll) this.#polling.end();
+    if (roster.isInFront || !this.#standby.mayPoll) this.#polling.end();
     await index.follow(isAmongFirst(roster) || (await this.#needsWatch()) ? index.folders : []);
     if (await index.listSome()) return AGAIN;
     const first = this.#first;

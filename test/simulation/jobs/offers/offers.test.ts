@@ -204,6 +204,20 @@ it('a new worker stands by behind killed ones, also among thousands of delayed j
   expect(await waitOf(0, { delayMs: 500 })).toBeLessThan(4_500);
 });
 
+it('a worker that moves to the front stands by at once, also among thousands of delayed jobs', {
+  tags: ['long'],
+}, async () => {
+  const { world, producer, add, byRank, waitOf } = await withFleet({ workers: 20 });
+  const later = Array.from({ length: 3_000 }, () => ({ data: 'later 0', delayMs: 3_600_000 }));
+  await producer.perform(() => producer.jobs.addBulk(later));
+  for (let count = 0; count < 40; count++, await world.runFor(250)) add(0, { delayMs: 3_600_000 });
+  const ranked = await byRank();
+  for (const { stop } of ranked.slice(0, 2)) void stop();
+  await world.runFor(1_000);
+  for (const { process } of ranked.slice(2, 5)) world.kill(process);
+  expect(await waitOf(0, { delayMs: 500 })).toBeLessThan(2_500);
+});
+
 it('the workers stand by again after a spike of delayed jobs', { tags: ['long'] }, async () => {
   const { world, producer, byRank, waitOf } = await withFleet({ workers: 8, concurrency: 50 });
   const spike = Array.from({ length: 4_500 }, () => ({ data: 'spike 0', delayMs: 10_000 }));
