@@ -86,6 +86,17 @@ describe('lead', () => {
     expect(pauses).toEqual(expected);
   });
 
+  it("keeps the pause after errors growing between the quick releases of Nest's leader", async () => {
+    const { run, clock } = await setUp();
+    const starts: number[] = [];
+    const work = (leadership) =>
+      starts.push(clock.now()) % 2 ? Promise.reject(new Error('no')) : leadership.release();
+    lead(run.client, '/leader', work, { [Symbol.for('curator-ts.fixed-pause')]: true }).on('error', () => undefined);
+    await run.runFor(10_000);
+    const pauses = starts.slice(1, 7).map((at, index) => Math.floor((at - starts[index]) / 100) * 100);
+    expect(pauses).toEqual([100, 100, 200, 100, 400, 100]);
+  });
+
   it('lets nobody work beside work that outlasts its signal, and names that work', async () => {
     const { run, join, sleep, lines } = await setUp();
     await join(run.client, () => sleep(60_000));
