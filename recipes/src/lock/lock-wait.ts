@@ -12,7 +12,6 @@ import { Line } from '../ownership/line.ts';
 import { OwnershipLostError } from '../ownership/ownership.ts';
 import { traceWait } from '../ownership/ownership-log.ts';
 import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
-import { turnToStart } from '../waiting/starts.ts';
 
 export interface LockWait<Grant> extends AcquireOptions {
   readonly client: CuratorFramework;
@@ -43,7 +42,6 @@ export function waitForLock<Grant>(
     if (!granted) return granted;
     const answer = askDrain?.();
     if (answer === 'afterDrain') return outlastDrain(client, path).then(() => admit(granted));
-    if (typeof answer === 'object') return answer.then(() => turnToStart(client.clock)).then(() => admit(granted));
     if (answer === 'refused') {
       undo(granted);
       throw toRefusal(path);

@@ -114,8 +114,7 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (name, withLock) => {
 
   it('waits for a long callback that it has let begin, also with an inner lock', async () => {
     let calls = 0;
-    const work = ({ sleep, client }) =>
-      calls++ ? sleep(hasCallback ? 9000 : 1500).then(() => takeInner(client)) : sleep(20);
+    const work = ({ sleep, client }) => (calls++ ? sleep(9000).then(() => takeInner(client)) : sleep(20));
     const count = handsOverInTime ? 2 : 1;
     expect(await drainWaiters(work)).toMatchObject({ begun: count, finished: count });
   });
@@ -276,17 +275,20 @@ describe.each([
   ],
 ])('a drain, with eleven readers behind a writer of %s,', (_, withLock) => {
   it.each([
-    ['runs those together that take no signal', (_, sleep) => sleep(2000), { begun: 11, interrupted: 0 }],
+    ['runs all if the writer took no signal', false, (_, sleep) => sleep(2000), { begun: 11, interrupted: 0 }],
     [
-      'runs short ones that take their signals',
-      ({ signal }, sleep) => signal && sleep(20),
-      { begun: 11, interrupted: 0 },
+      'interrupts only one if it returns at its signal',
+      true,
+      (held, sleep) =>
+        sleep(10)
+          .then(() => aborted(held.signal))
+          .then(() => 'interrupted'),
+      { begun: 1, interrupted: 1 },
     ],
-    ['interrupts only one', ({ signal }) => aborted(signal).then(() => 'interrupted'), { begun: 1, interrupted: 1 }],
-  ])('%s', async (_, read, expected) => {
+  ])('%s', async (_, listens, read, expected) => {
     const { run, sleep, warnings, drain } = await stage();
     const seen = { begun: 0, interrupted: 0 };
-    void withLock(run.client, 'write', ({ signal }) => aborted(signal));
+    void withLock(run.client, 'write', (held) => (listens ? aborted(held.signal) : sleep(500)));
     await run.runFor(100);
     const reads = Array.from({ length: 11 }, () =>
       withLock(run.client, 'read', async (held) => {
@@ -310,40 +312,35 @@ it('a drain waits no longer than for a job for a holder that it has let begin', 
   expect(warnings.filter((line) => line.includes('time is up'))).toHaveLength(1);
 });
 
-describe('a drain that has let a holder begin', () => {
-  /** Starts `late` behind a short callback, and a new one of 600 ms under another lock every 400 ms. */
-  async function drainBeside(late) {
-    const { run, sleep, drain } = await stage();
-    const seen = { begun: 0, finished: 0 };
-    void new InterProcessMutex(run.client, '/w').using(() => sleep(300));
-    await run.runFor(50);
-    late(new InterProcessMutex(run.client, '/w'), sleep).catch(() => undefined);
-    void (async () => {
-      await sleep(300);
-      for (let name = 0; run.client.lifecycle !== 'STOPPED'; name++) {
-        const work = () => {
-          seen.begun++;
-          return sleep(600).then(() => seen.finished++);
-        };
-        new InterProcessMutex(run.client, `/new${name}`).using(work).catch(() => undefined);
-        await sleep(400);
-      }
-    })();
-    await run.runFor(50);
-    const ms = await drain();
-    const atEnd = { ...seen };
-    await run.perform(() => run.client.close());
-    return { ms, ...atEnd };
-  }
+it('a drain cuts off no callback that begins beside a long one that it has let begin', async () => {
+  const { run, sleep, drain } = await stage();
+  const seen = { begun: 0, finished: 0 };
+  for (const ms of [300, 5000]) void new InterProcessMutex(run.client, '/w').using(() => sleep(ms));
+  const work = () => {
+    seen.begun++;
+    return sleep(600).then(() => seen.finished++);
+  };
+  void (async () => {
+    for (let name = 0; run.client.lifecycle !== 'STOPPED'; name++) {
+      await sleep(400);
+      new InterProcessMutex(run.client, `/new${name}`).using(work).catch(() => undefined);
+    }
+  })();
+  await run.runFor(100);
+  expect(await drain()).toBeLessThan(6000);
+  expect([seen.begun > 10, seen.finished]).toEqual([true, seen.begun]);
+  await run.perform(() => run.client.close());
+});
 
-  it.each([
-    ['a long callback', (mutex, sleep) => mutex.using(() => sleep(5000)), 6000],
-    ['a handle that is held for life', (mutex) => mutex.acquire(), 3000],
-  ])('cuts off no callback that begins beside %s, and ends', async (_, late, msMax) => {
-    const { begun, finished, ms } = await drainBeside(late);
-    expect([begun > 2, finished]).toEqual([true, begun]);
-    expect(ms).toBeLessThan(msMax);
-  });
+it('a drain lets no standby take the lock that another instance releases', async () => {
+  const { run, sleep, drain } = await stage();
+  await run.performElsewhere(async () => void new InterProcessMutex(run.other, '/master').using(() => sleep(600)));
+  await run.runFor(50);
+  const standby = new InterProcessMutex(run.client, '/master').acquire().catch(({ reason }) => reason);
+  for (const ms of [300, 600]) void new InterProcessMutex(run.client, '/w').using(() => sleep(ms));
+  await run.runFor(50);
+  expect(await drain()).toBeLessThanOrEqual(1000);
+  expect(await standby).toBe('INTERRUPTED');
 });
 
 it('a drain waits for no hand-over in an outage', async () => {
