@@ -52,9 +52,13 @@ export function waitForLock<Grant>(
   return traceWait(recipe, signal, () => withinTime(limit, (signal) => wait(signal).then(admit)));
 }
 
-/** @throws ClientClosedError if the client closes right after its drain, as it usually does */
+/**
+ * Resolves sooner if the drain lets another holder begin.
+ * @throws ClientClosedError if the client closes right after its drain, as it usually does
+ */
 async function outlastDrain(client: CuratorFramework, path: string): Promise<void> {
-  await workloadOf(client)?.drain();
+  const workload = workloadOf(client);
+  await (workload?.whenLateHolderBegins?.() ?? workload?.drain());
   await new Promise<void>((resolve) => client.clock.soon(resolve));
   if (client.lifecycle === 'STOPPED')
     throw new ClientClosedError(`the client was closed while waiting at ${path}`, { path });

@@ -124,6 +124,19 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (name, withLock) => {
     expect([begun, finished]).toEqual(handsOverInTime ? [3, 3] : [1, 1]);
   });
 
+  it('starts no waiter behind a holder that has heard the signal of a deadline, although older work runs', async () => {
+    const { sleep, seen, lead, run, shutDown } = await service();
+    lead((signal) => aborted(signal).then(() => sleep(1800)));
+    for (let count = 0; count < 10; count++)
+      withLock(run.client, async ({ signal }) => {
+        seen.begun += Number(!signal.aborted);
+        await sleep(900);
+        seen.finished++;
+      }).catch(() => undefined);
+    await shutDown({ timeoutMs: 8000 });
+    expect(seen).toEqual({ begun: 7, finished: 7 });
+  });
+
   it('interrupts one more holder behind one that returns at its signal', async () => {
     const { begun, finished, ms } = await drainWaiters(({ held: { signal } }) => signal.aborted || aborted(signal));
     expect([begun, finished]).toEqual(Array(2).fill(handsOverInTime && hasCallback ? 2 : 1));
@@ -256,6 +269,41 @@ describe('a drain, with several locks,', () => {
       }
     });
     expect(count).toBe(4);
+  });
+
+  it('lets no call that it has held back keep an inner lock from an accepted one', async () => {
+    const { count, ms } = await drainCalls(({ request, sleep }) => {
+      const loop = () => request('b', () => sleep(10)).then(loop, () => undefined);
+      void loop();
+      const outer = () => sleep(100).then(() => request('b', () => sleep(10)));
+      for (let call = 0; call < 6; call++) void request('a', outer);
+    });
+    expect([count > 12, ms <= 1500]).toEqual([true, true]);
+  });
+
+  it('gives a loop no lock again after the last signal', async () => {
+    const { ms } = await drainCalls(({ request, sleep }) => {
+      const loop = (name, work) =>
+        request(name, work).then(
+          () => loop(name, work),
+          () => undefined,
+        );
+      void loop('a', ({ signal }) => aborted(signal).then(() => sleep(50)));
+      void loop('b', () => sleep(400));
+    });
+    expect(ms).toBeLessThanOrEqual(1750);
+  });
+
+  it('lets a running callback have inner leases whose holders look at their signals late', async () => {
+    let leases = 0;
+    await drainCalls(({ request, sleep, client }) => {
+      const item = (ms) =>
+        new InterProcessSemaphoreV2(client, '/s', 3).using((held) =>
+          sleep(ms).then(() => (leases += Number(Boolean(held.signal)))),
+        );
+      void request('a', () => Promise.all([300, 400, 500, 100, 100, 100].map(item)));
+    });
+    expect(leases).toBe(6);
   });
 
   it('lets running callbacks take turns at an inner lock whose holders return', async () => {
