@@ -223,6 +223,18 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', (name, withLock) => {
     expect(seen).toEqual({ begun: 7, finished: 6 });
   });
 
+  it('serves the calls that a resource awaits behind a holder that looks at its signal late', async () => {
+    const { run, sleep } = await service();
+    const first = withLock(run.client, (held) => sleep(3500).then(() => held.signal.aborted));
+    await run.runFor(100);
+    const calls = [first, withLock(run.client, () => sleep(50)), withLock(run.client, () => sleep(50))];
+    const ends = await run.perform(() => {
+      workloadOf(run.client).stopTaking(4000);
+      return Promise.allSettled(calls);
+    });
+    expect(ends.map(({ status }) => status)).toEqual(Array(3).fill('fulfilled'));
+  });
+
   it('grants the lock again when it is over', async () => {
     const { run, seen, request, drain } = await service();
     await drain();
@@ -271,14 +283,16 @@ describe('a drain, with several locks,', () => {
     expect(count).toBe(4);
   });
 
-  it('lets no call that it has held back keep an inner lock from an accepted one', async () => {
-    const { count, ms } = await drainCalls(({ request, sleep }) => {
-      const loop = () => request('b', () => sleep(10)).then(loop, () => undefined);
-      void loop();
-      const outer = () => sleep(100).then(() => request('b', () => sleep(10)));
-      for (let call = 0; call < 6; call++) void request('a', outer);
+  it.each([0, 3, 6, 9, 12])('lets no call that it has held back keep an inner lock, %i ms later', async (shiftMs) => {
+    const { ms } = await drainCalls(({ sleep, client }) => {
+      const using = (path, work) => new InterProcessMutex(client, path).using(work).catch(() => 'refused');
+      void (async () => {
+        await sleep(shiftMs);
+        while ((await using('/b', () => sleep(10))) !== 'refused') await sleep(5);
+      })();
+      for (let call = 0; call < 30; call++) void using('/a', () => sleep(60).then(() => using('/b', () => sleep(10))));
     });
-    expect([count > 12, ms <= 1500]).toEqual([true, true]);
+    expect(ms).toBeLessThanOrEqual(1500);
   });
 
   it('gives a loop no lock again after the last signal', async () => {
