@@ -361,8 +361,12 @@ export class RecipeWorld {
   /** Shows each state of the tree. One event can apply several transactions, and answer reads between them. */
   afterEachTransaction(observe: () => void): void {
     const observed = new Set<Server['database']>();
+    let shown: Server['database'] | undefined;
     this.afterEach(() => {
       const { database } = this.server;
+      // A new leader may have a transaction that the former one never applied.
+      if (database !== shown && this.#servers.hadElection) observe();
+      shown = database;
       if (observed.has(database)) return;
       observed.add(database);
       const apply = database.applyRecord.bind(database);
