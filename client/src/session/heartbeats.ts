@@ -11,6 +11,7 @@
  */
 import { ErrorCode, type JuteReader, OpCode, operations } from 'zookeeper-protocol-ts';
 import { errorFromCode } from '../errors.ts';
+import { type CheckedZnode, SYSTEM_PATH } from './checked-znode.ts';
 import type { Lease } from './lease.ts';
 import type { SessionRequest } from './request/session-request.ts';
 
@@ -20,9 +21,6 @@ const CHECK_PERIOD_SHARE = 1 / 4;
 /** For half a tick. If that is longer, the rest is missing from the third of the timeout in which work stops. */
 const MARGIN_SHARE = 1 / 10;
 
-/** No chroot applies. */
-const PATH = '/zookeeper';
-const CHECK = [{ type: OpCode.check, request: { path: PATH, version: -1 } }] as const;
 /** A check that fails in these ways was committed too, for a living session. */
 const HARMLESS: readonly number[] = [ErrorCode.NO_AUTH, ErrorCode.NO_NODE];
 
@@ -33,10 +31,19 @@ export interface Holdings {
   verify(): void;
 }
 
+interface HeartbeatsOptions {
+  readonly lease: Lease;
+  readonly holdings: Holdings;
+  readonly checked: CheckedZnode;
+  /** When the handshake was sent, which renews the session in the leader itself. */
+  readonly handshakeAt: number;
+}
+
 /** Times are those of the lease's clock. */
 export class Heartbeats {
   readonly #lease: Lease;
   readonly #holdings: Holdings;
+  readonly #checked: CheckedZnode;
   #dueAt = Number.NEGATIVE_INFINITY;
   #underWaySince: number | undefined;
   /** Those that are answered, and not yet known to have renewed the session. Oldest first. */
@@ -44,8 +51,8 @@ export class Heartbeats {
   #renewedAt: number;
   #committedAt = Number.NEGATIVE_INFINITY;
 
-  /** @param handshakeAt when the handshake was sent, which renews the session in the leader itself */
-  constructor(lease: Lease, holdings: Holdings, handshakeAt: number) {
+  constructor({ lease, holdings, checked, handshakeAt }: HeartbeatsOptions) {
+    this.#checked = checked;
     this.#lease = lease;
     this.#holdings = holdings;
     this.#renewedAt = handshakeAt;
@@ -69,18 +76,22 @@ export class Heartbeats {
     const isCheck =
       !this.#holdings.isEmpty && sentAt + periodMs / 2 >= this.#committedAt + CHECK_PERIOD_SHARE * timeoutMs;
     this.#underWaySince = sentAt;
+    const path = isCheck ? this.#checked.path : SYSTEM_PATH;
     return {
       opCode: isCheck ? OpCode.multi : OpCode.sync,
-      path: PATH,
+      path,
       settled: false,
       write: (writer) =>
-        isCheck ? operations.multi.request.write(writer, CHECK) : operations.sync.request.write(writer, { path: PATH }),
+        isCheck
+          ? operations.multi.request.write(writer, [{ type: OpCode.check, request: { path, version: -1 } }])
+          : operations.sync.request.write(writer, { path }),
       onReply: (code, body) => {
         this.#underWaySince = undefined;
         this.#dueAt = sentAt + periodMs;
         // A throttled request may not have left the follower.
         if (code !== ErrorCode.OK) return;
         if (isCheck) this.#onChecked(body);
+        else this.#checked.prepare();
         this.#onAnswer(sentAt);
         // After a stall, the grace may not last for the usual pauses.
         if (this.#lease.now() - this.#renewedAt > timeoutMs / 3) this.#dueAt = sentAt + periodMs / 4;
@@ -100,6 +111,7 @@ export class Heartbeats {
     const [result] = operations.multi.response.read(body);
     // The session has expired or moved. That drops the connection.
     if (result?.type === OpCode.error && !HARMLESS.includes(result.err)) throw errorFromCode(result.err);
+    if (result?.type === OpCode.error && result.err === ErrorCode.NO_AUTH) this.#checked.onRefused();
     this.#holdings.verify();
   }
 

@@ -98,6 +98,23 @@ describe('a session that proves its lease', () => {
     expect(link.closed).toBe(false);
   });
 
+  test.each([
+    [[], []],
+    [['/zookeeper'], ['/zookeeper']],
+    [
+      ['/zookeeper', '/lock'],
+      ['/zookeeper', '/lock'],
+    ],
+  ])('stops checking znodes that it may not read: %j', (hidden, refused) => {
+    const { link, run, answer } = proving();
+    const checked = () =>
+      link.requests
+        .filter(({ type }) => type === OpCode.multi)
+        .map(({ body }) => operations.multi.request.read(body)[0].request.path);
+    run(60_000, () => answer({ check: hidden.includes(checked().at(-1)) ? ErrorCode.NO_AUTH : ErrorCode.OK }));
+    expect([checked().length, checked().filter((path) => hidden.includes(path))]).toEqual([9, refused]);
+  });
+
   test('sends one heartbeat at a time', () => {
     const { link, run } = proving();
     run(5000, () => undefined);

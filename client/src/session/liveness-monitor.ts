@@ -10,6 +10,7 @@
  */
 import { ErrorCode, requestKindOf, type Zxid } from 'zookeeper-protocol-ts';
 import { SENT_BYTES_MAX } from '../limits.ts';
+import type { CheckedZnode } from './checked-znode.ts';
 import { hostName } from './connect-string.ts';
 import { Heartbeats, type Holdings } from './heartbeats.ts';
 import type { Lease } from './lease.ts';
@@ -37,6 +38,7 @@ export interface Monitored {
   /** When the handshake was sent, by the lease's clock. */
   readonly handshakeAt: number;
   readonly holdings: Holdings;
+  readonly checked: CheckedZnode;
   isClosing(): boolean;
   lastZxid(): Zxid;
   nextHost(): HostAddress;
@@ -75,7 +77,7 @@ export class LivenessMonitor {
     const now = monitored.clock.now();
     this.#it = monitored;
     this.#since = this.#lastHeard = this.#lastSent = this.#excusedUntil = now;
-    this.#heartbeats = new Heartbeats(monitored.lease, monitored.holdings, monitored.handshakeAt);
+    this.#heartbeats = new Heartbeats(monitored);
     this.#window = new SendWindow(monitored.lease.timeoutMs);
     this.#isReady = !this.#needsProof();
     if (monitored.readOnly) this.#lookForQuorum();

@@ -1,4 +1,6 @@
 /** `recommendedForApache`, and the limit of a session's ephemeral znodes, on a real Apache ZooKeeper. */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { connect, recommendedForApache } from 'zookeeper-client-ts';
 import { InterProcessMutex } from 'zookeeper-recipes-ts';
@@ -20,6 +22,36 @@ describe.skipIf(missing !== undefined)('on Apache ZooKeeper', () => {
     await expect.poll(() => client.proofEnd).toBeGreaterThan(restartedAt + (2 / 3) * 40_000);
     expect(held.isHeld()).toBe(true);
   });
+
+  it.each([
+    ['before', 0],
+    ['after', 1],
+  ])(
+    'an idle holder that loses the permission on /zookeeper %s its first check adds %i errors to the audit log',
+    async (when, errors) => {
+      await using server = await startApacheZooKeeper({ tickTimeMs: 2000, config: { 'audit.enable': 'true' } });
+      await using client = await connect(server.connectString, {
+        ...recommendedForApache,
+        sessionTimeoutMs: 8000,
+        logger,
+      });
+      const hide = () => client.setACL('/zookeeper', [{ perms: 31, id: { scheme: 'digest', id: 'admin:none' } }]);
+      const untilChecked = async (times: number) => {
+        const { lastZxid } = client.zookeeper;
+        await expect
+          .poll(() => client.zookeeper.lastZxid, { timeout: 30_000 })
+          .toBeGreaterThanOrEqual(lastZxid + BigInt(times));
+      };
+      if (when === 'before') await hide();
+      const held = await new InterProcessMutex(client, '/lock').acquire();
+      await untilChecked(1);
+      if (when === 'after') await hide();
+      await untilChecked(3);
+      const log = await readFile(join(server.dataDir, '../zoo.cfg.log'), 'utf8');
+      expect(log).toContain('result=success');
+      expect([log.match(/multiOperation\sresult=failure/g)?.length ?? 0, held.isHeld()]).toEqual([errors, true]);
+    },
+  );
 
   it('the server restarts after the end of the largest session that gets no warning', async () => {
     await using server = await startApacheZooKeeper();

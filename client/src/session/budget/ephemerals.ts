@@ -48,6 +48,12 @@ export class Ephemerals {
     return this.#bytes === 0;
   }
 
+  /** Undefined if none has a known name. */
+  get oldest(): string | undefined {
+    const [path] = this.#paths.keys();
+    return path;
+  }
+
   get isRecounting(): boolean {
     return this.#unansweredReads > 0;
   }
@@ -77,7 +83,7 @@ export class Ephemerals {
 
   /** Makes sure that some znode is left, with one read if the oldest is. Call it right after an answered write. */
   verify(): void {
-    const [oldest] = this.#paths.keys();
+    const { oldest } = this;
     if (this.isRecounting || this.isEmpty) return;
     if (oldest === undefined) this.recount();
     else this.#look(oldest, () => this.recount());
