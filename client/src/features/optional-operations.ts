@@ -1,6 +1,6 @@
 /** The operations that some server lacks. Every supported server has all others. */
 import { OpCode, opCodeName } from 'zookeeper-protocol-ts';
-import { UnimplementedError } from '../errors.ts';
+import { MarshallingFailedError, UnimplementedError } from '../errors.ts';
 
 /**
  * Operation → the first ZooKeeper that has it, and its bit in ClickHouse Keeper's `/keeper/feature_flags`.
@@ -30,10 +30,17 @@ interface Refusal {
 /** The error for an operation that the server lacks. It names the server that is needed. */
 export function lackOf(opCode: OpCode, { path, isKeeper, operationCodes }: Refusal): UnimplementedError {
   const what = opCode === OpCode.addWatch ? 'persistent watches' : 'this operation';
+  const parts = [`${isKeeper ? 'ClickHouse Keeper' : 'the server'} does not offer ${what}`, path, needOf(opCode)];
+  return new UnimplementedError(parts.filter(Boolean).join(': '), { path, operationCodes });
+}
+
+/** The error for a multi that the server could not read. ZooKeeper 3.4 answers so if it lacks one of the operations. */
+export const unreadablePart = (opCode: OpCode): MarshallingFailedError =>
+  new MarshallingFailedError(`the server could not read the request, as happens on ZooKeeper 3.4: ${needOf(opCode)}`);
+
+function needOf(opCode: OpCode): string | undefined {
   const since = OPTIONAL_OPERATIONS.get(opCode)?.[0];
   const setting =
     opCode === OpCode.createTTL ? ', and znodes with a TTL need extendedTypesEnabled=true on every server' : '';
-  const need = since && `${opCodeName(opCode)} needs ZooKeeper ${since} or later${setting}`;
-  const parts = [`${isKeeper ? 'ClickHouse Keeper' : 'the server'} does not offer ${what}`, path, need];
-  return new UnimplementedError(parts.filter(Boolean).join(': '), { path, operationCodes });
+  return since && `${opCodeName(opCode)} needs ZooKeeper ${since} or later${setting}`;
 }
