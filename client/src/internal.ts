@@ -61,7 +61,7 @@ export { closeAtExit } from './framework/close-at-exit.ts';
 export { getOrCreate } from './get-or-create.ts';
 export { debugLogger, isLogging } from './logger.ts';
 export { type Habits, habits, withHabits } from './name-suggestions.ts';
-export { onAbort } from './on-abort.ts';
+export { onAbort, unlessAborted } from './on-abort.ts';
 export {
   BOOKKEEPING,
   bookkeeping,

@@ -22,6 +22,14 @@ export function onAbort(signal: AbortSignal, run: () => void): () => void {
   };
 }
 
+/** Settles as `promise` does, unless the signal fires first. */
+export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const stop = onAbort(signal, () => reject(signal.reason));
+    promise.then(resolve, reject).finally(stop);
+  });
+}
+
 function newWaiters(signal: AbortSignal): Waiters {
   const callbacks = new ListenerList();
   const listener = (): void => {

@@ -3,7 +3,11 @@ import { EventType } from 'zookeeper-protocol-ts';
 import { watch } from '../rx.ts';
 import { inWords, listen, started } from '../watch/watch-stream.fixture.ts';
 
-const asked = (server) => server.received.filter((request) => /^addWatch|^setWatches2/.test(request)).length;
+const PROBE = 'addWatch /zookeeper';
+/** On the session's own connection. */
+const asked = (server) =>
+  server.received.filter((request) => request !== PROBE && /^addWatch|^setWatches2/.test(request)).length;
+const probed = (server) => server.received.filter((request) => request === PROBE).length;
 
 /** Each change while it is watched is heard, whatever the server makes of persistent watches. */
 async function hearsChanges(server, listener) {
@@ -19,23 +23,23 @@ describe.each([
   ['ends the connection before the refusal arrives (3.5)', 'hang up', 4],
   ['refuses them as unreadable (WatchManagerOptimized)', 'unreadable', 1],
 ])('a server that %s', (_, persistentWatches, questions) => {
-  it('is not asked again, by this session or the next one', async () => {
+  it('costs a stream no connection, and is not asked again once it has answered', async () => {
     const { server, client } = await started({ paths: ['/a'] });
     server.persistentWatches = persistentWatches;
     const listener = listen(inWords);
     const states: string[] = [];
+    client.on('state', (state) => states.push(state));
     watch(client, '/a').data$.subscribe(listener);
     await server.clock.advance(20_000);
-    client.on('state', (state) => states.push(state));
     watch(client, '/a').children$.subscribe(listen(String));
     expect(await hearsChanges(server, listener)).toEqual(['changed /a - → one', 'changed /a one → two']);
-    expect([asked(server), states]).toEqual([questions, []]);
+    expect([asked(server), probed(server), states]).toEqual([0, 1, []]);
 
     server.expire(client.sessionId);
     await server.clock.advance(3000);
     expect(client.state).toBe('RECONNECTED');
     expect(await hearsChanges(server, listener)).toHaveLength(2);
-    expect(asked(server)).toBe(questions);
+    expect([asked(server), probed(server)]).toEqual([0, persistentWatches === 'hang up' ? 2 : 1]);
     await Promise.all([client.close(), server.clock.advance(3000)]);
   });
 

@@ -34,6 +34,7 @@ import {
   watcherEvent,
   type Xid,
 } from 'zookeeper-protocol-ts';
+import { OFFERS_PATH } from 'zookeeper-protocol-ts/internal';
 import type { Connection, ConnectionHandler, HostAddress, Ports } from '../session/transport.ts';
 import { FakeTree } from './fake-tree.fixture.ts';
 import { VirtualClock } from './virtual-clock.fixture.ts';
@@ -77,7 +78,7 @@ class Refusal extends Error {
 
 const CONFIG_PATH = '/zookeeper/config';
 /** Every client reads it once. */
-const KEEPER_QUESTION = '/keeper/api_version';
+const QUESTIONS = ['/keeper/api_version', OFFERS_PATH];
 
 /** How a port without a listener answers. */
 const REFUSED = 'connect ECONNREFUSED';
@@ -262,7 +263,7 @@ export class FakeServer {
     const operation = opCodeName(type);
     // Every client reads it on every connection: no fate of a test's is meant for that.
     if (path === CONFIG_PATH) return this.#reply(connection, xid, ErrorCode.OK, run());
-    if (path === KEEPER_QUESTION) return this.#reply(connection, xid, ErrorCode.NO_NODE);
+    if (QUESTIONS.includes(path)) return this.#reply(connection, xid, ErrorCode.NO_NODE);
     this.received.push(path === '' ? operation : `${operation} ${path}`);
     const fate = this.fate({ operation, path, sessionId: connection.sessionId });
     if (fate === 'ignore') return;

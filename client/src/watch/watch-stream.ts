@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - The watch is in place before the read that relies on it. On servers without persistent watches
- *   (`ServerFeatures`) each read leaves a one-shot one.
+ *   (`PersistentWatchProbe`) each read leaves a one-shot one.
  * - Servers restore persistent watches after an outage, but do not report missed changes. Everything is therefore
  *   reread after each outage. A new session also sets the watch again.
  * - A subscription ends only when it is closed or fails permanently, for example on a closed client or a denied read.
@@ -14,13 +14,14 @@
  * Lessons from Curator: CURATOR-729 (no loop after close), 1259 (namespaces), 1292 (listeners leave with their owner),
  * 296 (report when it is synced again).
  */
-import { EventType } from 'zookeeper-protocol-ts';
+import { EventType, OpCode } from 'zookeeper-protocol-ts';
 import { lendSpan } from '../async-scopes.ts';
 import type { FrameworkConnection } from '../connection/framework-connection.ts';
 import type { BoundSession } from '../connection/with-session.ts';
 import { hasCode } from '../errors.ts';
 import { isRetryable, isTransient } from '../failure-table.ts';
 import type { PersistentWatchSupport } from '../features/persistent-watch-support.ts';
+import { unlessAborted } from '../on-abort.ts';
 import type { Namespace } from '../operations/namespace.ts';
 import type { SchemaSet } from '../schema/schema-set.ts';
 import type { Timer } from '../session/transport.ts';
@@ -177,10 +178,12 @@ export class WatchSubscription<Change> {
     const { path, recursive } = this.#view;
     this.#isPersistent = false;
     try {
-      await zk.addWatch(path, this.#onEvent, { recursive });
-      this.#isPersistent = true;
+      if (zk.offers(OpCode.addWatch) || (await unlessAborted(zk.findOut(OpCode.addWatch), this.#closing.signal))) {
+        await zk.addWatch(path, this.#onEvent, { recursive });
+        this.#isPersistent = true;
+      }
     } catch (error) {
-      // The server may also end the connection: that comes as an outage like any other.
+      // One address may stand for servers of several versions.
       if (!hasCode(error, 'UNIMPLEMENTED')) throw error;
     }
     this.#watchedIn = zk;

@@ -30,6 +30,7 @@ import {
   optionNames,
   removable,
   shareClasses,
+  unlessAborted,
 } from 'zookeeper-client-ts/internal';
 import { LimitedCalls, toStartOptions } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
@@ -37,7 +38,6 @@ import { type ErrorEvents, mayBeIgnored, RecipeEvents } from '../lifecycle/error
 import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
 import { type RecipeState, RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { deserialize, type ReadOptionsFor, type Serializer, toSerializer } from '../serializer/serializer.ts';
-import { unlessAborted } from '../waiting/pause.ts';
 import { AGAIN, LONG_PAUSE, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { Waiters } from '../waiting/waiters.ts';
 import type { CacheCallOptions } from './cache-view.ts';

@@ -3,8 +3,7 @@
  * The work of a call sees one signal, which stands for both.
  */
 import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
-import { checkOptions, isError, optionNames, warnOfMistake } from 'zookeeper-client-ts/internal';
-import { unlessAborted } from '../waiting/pause.ts';
+import { checkOptions, isError, optionNames, unlessAborted, warnOfMistake } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout, withinTime } from './acquire-timeout.ts';
 
 /**

@@ -1,7 +1,6 @@
 /** The current value of a model, for code that can't wait for it. */
 import { ClientClosedError, type CuratorFramework } from 'zookeeper-client-ts';
-import { inBackground } from 'zookeeper-client-ts/internal';
-import { unlessAborted } from '../waiting/pause.ts';
+import { inBackground, unlessAborted } from 'zookeeper-client-ts/internal';
 
 /** What `live` resolves to. It follows its znode until it is closed, or its client is. */
 export interface Live<T> extends Disposable {

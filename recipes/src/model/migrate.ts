@@ -24,6 +24,7 @@ import {
   onAbort,
   publishCaught,
   shareClasses,
+  unlessAborted,
 } from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
@@ -32,7 +33,6 @@ import type { Ownership } from '../ownership/ownership.ts';
 import { deserialize, json } from '../serializer/serializer.ts';
 import { untilWon } from '../value/contest.ts';
 import { canWrite } from '../waiting/outage.ts';
-import { unlessAborted } from '../waiting/pause.ts';
 import { done, type Next, PAUSE, RecipeLoop } from '../waiting/recipe-loop.ts';
 
 export interface MigrationStep {

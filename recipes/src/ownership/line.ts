@@ -12,10 +12,9 @@
  * release of the first then grants without a request.
  */
 import { type CuratorFramework, hasCode, joinPath, parentOf } from 'zookeeper-client-ts';
-import { ChurnMap, getOrCreate } from 'zookeeper-client-ts/internal';
+import { ChurnMap, getOrCreate, unlessAborted } from 'zookeeper-client-ts/internal';
 import { type Children, listExisting, NO_CHILDREN } from '../requests/listing.ts';
 import { areGone } from '../requests/reader.ts';
-import { unlessAborted } from '../waiting/pause.ts';
 import { CallOrder } from './call-order.ts';
 import { isBefore, kindOf, type LineUp, mayDowngrade } from './contender-names.ts';
 import { KnownList, type Named } from './known-list.ts';

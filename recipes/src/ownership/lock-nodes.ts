@@ -8,8 +8,7 @@
  * - The last check and the grant share one tick.
  */
 import { type CuratorFramework, hasCode, InvalidArgumentError } from 'zookeeper-client-ts';
-import { CLEAN_UP } from 'zookeeper-client-ts/internal';
-import { unlessAborted } from '../waiting/pause.ts';
+import { CLEAN_UP, unlessAborted } from 'zookeeper-client-ts/internal';
 import { AGAIN, done, type Next, PAUSE, SLEEP } from '../waiting/recipe-loop.ts';
 import { turnToStart } from '../waiting/starts.ts';
 import { type JoinOptions, LockBatcher } from './lock-batcher.ts';

@@ -145,7 +145,7 @@ const toServer = ({ watchScope }: CuratorFramework, reads: readonly MultiReadOpe
 
 async function readAll(zk: ZooKeeper, reads: readonly MultiReadOperation[]): Promise<MultiReadResult[]> {
   try {
-    if (zk.mayOffer(OpCode.multiRead)) return await zk.multiRead(reads);
+    if (zk.offers(OpCode.multiRead) || (await zk.findOut(OpCode.multiRead))) return await zk.multiRead(reads);
   } catch (error) {
     if (!hasCode(error, 'UNIMPLEMENTED')) throw error;
   }

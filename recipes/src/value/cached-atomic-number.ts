@@ -6,8 +6,7 @@
  * is not used. It becomes a gap, like the rest of a block when the process ends.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { shareClasses, withJson } from 'zookeeper-client-ts/internal';
-import { unlessAborted } from '../waiting/pause.ts';
+import { shareClasses, unlessAborted, withJson } from 'zookeeper-client-ts/internal';
 import type { DistributedAtomicInteger } from './atomic-integer.ts';
 import type { DistributedAtomicLong } from './atomic-long.ts';
 import type { Arithmetic, DistributedAtomicNumber } from './atomic-number.ts';

@@ -35,11 +35,3 @@ function sleep(
     const stops = [signal && onAbort(signal, end), client?.on('lifecycle', end)];
   });
 }
-
-/** Settles as `promise` does, unless the signal fires first. */
-export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const stop = onAbort(signal, () => reject(signal.reason));
-    promise.then(resolve, reject).finally(stop);
-  });
-}

@@ -3,7 +3,7 @@
  * requests and retries the first one needs. Turns belong to the znode, because programs may create an object per call.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { unlessAborted } from './pause.ts';
+import { unlessAborted } from 'zookeeper-client-ts/internal';
 
 /**
  * The end of the last queued turn, by connection and server path. All views of a client share the connection. These

@@ -7,6 +7,7 @@ import {
   operations,
   shareClasses,
 } from 'zookeeper-protocol-ts';
+import { OFFERS_PATH } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config/config.ts';
 import { warnOfUnknownOptions } from '../node/unknown-options.ts';
 
@@ -37,8 +38,8 @@ export interface TestingRequests {
   readonly path?: string | undefined;
 }
 
-/** Our client reads this once by itself. That read must not use up a fault that is meant for the program's own. */
-const KEEPER_QUESTION = '/keeper/api_version';
+/** Our client reads these by itself. That must not use up a fault that is meant for the program's own reads. */
+const QUESTIONS: readonly string[] = ['/keeper/api_version', OFFERS_PATH];
 
 const REQUEST_OPTIONS = new Set<keyof TestingRequests>(['path']);
 
@@ -156,7 +157,7 @@ export class Faults {
     const isFor = (parts: RequestParts): boolean =>
       parts.some(
         ({ type, path: at }) =>
-          types.has(type) && (path === undefined ? at !== KEEPER_QUESTION : `${at}/`.startsWith(below)),
+          types.has(type) && (path === undefined ? !QUESTIONS.includes(at) : `${at}/`.startsWith(below)),
       );
     return new FaultyRequests((effect) => {
       const fault = new TestingFault(isFor, { isOnce, effect });

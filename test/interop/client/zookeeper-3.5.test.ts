@@ -50,7 +50,7 @@ describe.skipIf(classpath === '')('ZooKeeper 3.5, which has led our servers and 
     expect([await client.zookeeper.supportsPersistentWatches(), states, held.isHeld()]).toEqual([false, [], true]);
   });
 
-  it('drops the connection of the first stream only; a deletion has a gap', async () => {
+  it('keeps the connection of a stream; a deletion has a gap', async () => {
     await using client = await connectThrough(ensemble.member(2).connectString);
     const states: string[] = [];
     await client.sync('/');
@@ -63,6 +63,6 @@ describe.skipIf(classpath === '')('ZooKeeper 3.5, which has led our servers and 
       expect((await changes.next()).value).toMatchObject({ kind: 'deleted', gap: true });
       await changes.return?.();
     }
-    expect(states).toEqual(['SUSPENDED', 'RECONNECTED']);
+    expect(states).toEqual([]);
   });
 });

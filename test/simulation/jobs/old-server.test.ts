@@ -14,6 +14,7 @@ it('a worker finds out that its server is old, and runs waiting, new and delayed
     const run = new ClientWorld({ seed, retry: new ExponentialBackoffRetry(100, 20), hasSurroundings: true });
     await run.runFor(10);
     await run.perform(() => run.client.start().blockUntilConnected());
+    run.states.length = 0;
     const { jobs } = newJobs(run.client);
     const first = await run.perform(() => jobs.add('waiting'));
     jobs.work(({ data }) => data);
@@ -21,6 +22,7 @@ it('a worker finds out that its server is old, and runs waiting, new and delayed
     for (const delayMs of [0, 500])
       expect(await run.perform(async () => (await jobs.add('later', { delayMs })).result())).toBe('later');
     expect(await run.perform(() => jobs.counts())).toEqual({ ...NO_JOBS, done: 3 });
+    expect(run.states).toEqual([]);
     await run.perform(() => jobs.close().then(() => run.client.close()));
     expect([run.timers, run.wire.openConnections]).toEqual([0, 0]);
     for (const mark of run.surroundings.marks.keys()) met.add(mark);

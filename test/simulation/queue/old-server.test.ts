@@ -43,7 +43,7 @@ it('one lost connection is no refusal, however many requests for persistent watc
 });
 
 it('the probe is repeated after a refused connection, and not after a success', async () => {
-  const run = await connected();
+  const run = await connected({ hasOffers: false });
   const results: boolean[] = [];
   for (const refuses of [true, false, true]) {
     run.wire.refuses = refuses;
@@ -53,7 +53,7 @@ it('the probe is repeated after a refused connection, and not after a success', 
 });
 
 it('the probe ends with its client', async () => {
-  const run = await connected();
+  const run = await connected({ hasOffers: false });
   await run.perform(() => Promise.all([run.client.zookeeper.supportsPersistentWatches(), run.client.close()]));
   expect([run.timers, run.wire.openConnections]).toEqual([0, 0]);
 });

@@ -9,6 +9,7 @@
 import type { Clock, Connection, ConnectionHandler, HostAddress, Transport } from 'zookeeper-client-ts';
 import { JuteReader, OpCode, operations } from 'zookeeper-protocol-ts';
 import { Draws } from '../../../simulator/src/machine/random.ts';
+import { makeOld } from '../client/zookeeper-3.5.fixture.ts';
 
 /**
  * How the server handles persistent watches: as the newest, or as one before 3.6, whose refusal may get lost with the
@@ -16,7 +17,6 @@ import { Draws } from '../../../simulator/src/machine/random.ts';
  */
 const VERSIONS = ['newest', 'refuses persistent watches', 'hangs up over persistent watches'] as const;
 const HANGING_MS = 10_000;
-const UNKNOWN_OPERATION = 199;
 
 export interface SurroundingsOptions {
   readonly seed: number;
@@ -94,15 +94,14 @@ export class ClientSurroundings implements Transport {
     for (let at = 0; at < frames.length; at += 4 + frames.readInt32BE(at)) {
       const type = frames.readInt32BE(at + 8);
       if (type === OpCode.multi) this.#checkMulti(frames.subarray(at + 12, at + 4 + frames.readInt32BE(at)));
-      if ((type !== OpCode.addWatch && type !== OpCode.setWatches2) || this.#version === 'newest') continue;
+      const request = frames.subarray(at + 4, at + 4 + frames.readInt32BE(at));
+      if (this.#version === 'newest' || makeOld(request) === undefined) continue;
       this.#mark(`a server that ${this.#version}`);
       if (this.#version === 'hangs up over persistent watches') {
         connection.write(frames.subarray(0, at));
         connection.close();
         return void this.#options.clock.after(0, () => handler.onClose(undefined));
       }
-      // The server treats this as an unknown operation, and closes the connection.
-      frames.writeInt32BE(UNKNOWN_OPERATION, at + 8);
     }
     connection.write(frames);
   }

@@ -1,5 +1,5 @@
 /** The puts that `flushPuts` answers for. A failure is remembered until a flush has reported it, however early it came. */
-import { unlessAborted } from '../../waiting/pause.ts';
+import { unlessAborted } from 'zookeeper-client-ts/internal';
 
 interface Failure {
   /** The number of the put. */

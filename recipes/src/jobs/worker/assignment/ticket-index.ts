@@ -69,7 +69,9 @@ export class TicketIndex {
     if (isAll && wanted === this.followed && this.#watched.has(this.#parent)) return;
     // The watches of single folders stay beside the parent's. They cost no event, and will be needed again.
     const paths = new Set(isAll ? [this.#parent, ...this.#watched] : wanted.map(({ path }) => path));
-    const adding = [...paths].filter((path) => !this.#watched.has(path)).map((path) => this.#watch(path));
+    const missing = [...paths].filter((path) => !this.#watched.has(path));
+    const mayWatch = missing.length > 0 && (await this.#client.zookeeper.findOut(OpCode.addWatch));
+    const adding = mayWatch ? missing.map((path) => this.#watch(path)) : [];
     for (const added of await Promise.allSettled(adding)) if (added.status === 'rejected') throw added.reason;
     const kept = new Set(wanted);
     for (const folder of this.followed) if (!kept.has(folder)) this.#unfollow(folder);
@@ -135,10 +137,8 @@ export class TicketIndex {
   }
 
   async #watch(path: string): Promise<void> {
-    const client = this.#client;
-    if (!client.zookeeper.mayOffer(OpCode.addWatch)) return;
     try {
-      await client.addWatch(path, this.#onEvent, { recursive: true });
+      await this.#client.addWatch(path, this.#onEvent, { recursive: true });
       this.#watched.add(path);
     } catch (error) {
       if (!hasCode(error, 'UNIMPLEMENTED')) throw error;
