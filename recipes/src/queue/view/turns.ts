@@ -6,6 +6,7 @@
  * - The pause stands still while others take items without a break. An attempt would only collide then.
  * - The pause ends when others have had their turn, which is a number of items. That number grows with each collision.
  *   So collisions become rare however many clients there are, and the client with the fewest turns comes next.
+ * - That number grows only after the client's first job. Of many that start together, some would else wait for seconds.
  * - A collision wastes a whole batch. So in a long backlog, a client with batches leaves longer turns once it has had
  *   a job. Its batches resume after two successes, because the loser of the first item still takes other items.
  * - Pauses cost nothing while the queue is the bottleneck. They do when the jobs are: see `onWorked`.
@@ -55,6 +56,7 @@ export class Turns {
   /** How many more collisions cause no pause. */
   #eagerAttempts = 0;
   #hasLongJobs = false;
+  #hasWorked = false;
   #takesBatches = false;
   /** How many more attempts must succeed before the next batch. */
   #successesDue = 0;
@@ -122,6 +124,7 @@ export class Turns {
    */
   onWorked(jobMs: number, { takesBatches }: { readonly takesBatches: boolean }): void {
     this.#takesBatches = takesBatches;
+    this.#hasWorked = true;
     this.#eagerAttempts = Math.min(Math.floor(jobMs / this.#attemptMs), EAGER_ATTEMPTS_MAX);
     this.#hasLongJobs = this.#eagerAttempts > 1;
     if (!this.#hasLongJobs) return;
@@ -145,7 +148,7 @@ export class Turns {
     this.#successes = 0;
     this.#backoff.onCollision(now - startedAt);
     if (this.#hasLongJobs) this.#shorten();
-    this.#collisions++;
+    this.#collisions = this.#hasWorked ? this.#collisions + 1 : 1;
     this.#pause = 'due';
     this.#widenedAt = now;
     this.#changedAt = now;
