@@ -1,6 +1,5 @@
 /** What the `package.json` files say. They alone list the entry points: build, tests and API reference read them here. */
-import { readdirSync } from 'node:fs';
-import { read, toFile } from './files.js';
+import { filesBelow, read } from './files.js';
 
 /** These are published under their own names too. Each imports only from those before it. */
 export const SEPARATE_PACKAGES = ['protocol', 'client', 'recipes', 'server'];
@@ -29,7 +28,7 @@ export function entryPointsOf(folder) {
 }
 
 const modulesIn = (folder) =>
-  readdirSync(toFile(folder), { recursive: true })
+  filesBelow(folder)
     .filter((file) => file.endsWith('.ts'))
-    .map((file) => file.slice(0, -'.ts'.length).replaceAll('\\', '/'))
+    .map((file) => file.slice(0, -'.ts'.length))
     .sort();

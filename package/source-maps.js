@@ -2,13 +2,12 @@
  * The published maps let a stack name the file and line of TypeScript under `--enable-source-maps`. Columns, names and
  * the sources themselves would double the packages, so the maps have none of them.
  */
-import { readdirSync } from 'node:fs';
 import { decode, encode } from '@jridgewell/sourcemap-codec';
-import { read, toFile, write } from './files.js';
+import { filesBelow, read, write } from './files.js';
 
 /** Rewrites each map below the folder. A second call changes nothing. */
 export function keepOnlyLines(folder) {
-  const maps = readdirSync(toFile(folder), { recursive: true }).filter((path) => path.endsWith('js.map'));
+  const maps = filesBelow(folder).filter((path) => path.endsWith('js.map'));
   for (const path of maps.map((each) => `${folder}/${each}`)) {
     const { version, sources, mappings } = JSON.parse(read(path));
     const lines = decode(mappings).map(toLines);
