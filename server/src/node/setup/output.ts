@@ -5,9 +5,10 @@
  * The record is written first, with the old hash of each file and the new. So an interrupted run can be repeated.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { decodeConfig, toError } from 'zookeeper-protocol-ts';
+import { writeSyncedFile } from '../file-tools/synced-file.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { type Authorities, Authority } from './authority.ts';
 import { foldersOf, HOW_TO_REPLACE, OPERATOR, type Plan } from './plan.ts';
@@ -81,7 +82,7 @@ const hashOf = (content: string | Buffer): string => createHash('sha256').update
 
 function create(file: string, text: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  writeFileSync(file, text, { flag: 'wx', mode: 0o600, flush: true });
+  writeSyncedFile(file, text, { flag: 'wx', mode: 0o600 });
 }
 
 /** A program may be reading the file. */
