@@ -63,7 +63,7 @@ export function whyNotWithout(suite: string, files: readonly string[]): string |
   return reason;
 }
 
-function refuseWhereRequired(reason: string | undefined): void {
+export function refuseWhereRequired(reason: string | undefined): void {
   if (reason !== undefined && process.env.INTEROP_REQUIRED !== undefined) throw new Error(reason);
 }
 

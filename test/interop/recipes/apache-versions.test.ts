@@ -1,0 +1,82 @@
+/** The four uses of the README on each version of Apache ZooKeeper that a package has, with the options that we recommend. */
+import { expect, it, type TestContext } from 'vitest';
+import { connect, recommendedForApache } from 'zookeeper-client-ts';
+import { watch } from 'zookeeper-client-ts/rx';
+import { JobQueue, lead, lockManager } from 'zookeeper-recipes-ts';
+import { type ApacheVersion, javaOf, whyNoVersion } from '../../support/apache/versions.fixture.ts';
+import { EnsembleOfProcesses, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
+
+/** Each server must report the version, so that no test passes on other jars. */
+async function startEnsemble(version: ApacheVersion, size: number, test: TestContext): Promise<EnsembleOfProcesses> {
+  const missing = whyNoVersion(version);
+  test.skip(missing !== undefined, missing);
+  const ensemble = await EnsembleOfProcesses.start({
+    runners: Array.from({ length: size }, () => javaOf(version)),
+    settings: settingsWith('syncLimit=50', `maxSessionTimeout=${recommendedForApache.sessionTimeoutMs}`),
+  });
+  test.onTestFinished(() => ensemble.stop());
+  for (const member of ensemble.members) expect(await member.ask('srvr')).toContain(`Zookeeper version: ${version}.`);
+  return ensemble;
+}
+
+it.for(['3.6', '3.8', '3.9'] as const)(
+  'a leader, a lock, a job queue and a watch stream work on three servers of %s, and outlast a restart of each',
+  async (version, test) => {
+    const ensemble = await startEnsemble(version, 3, test);
+    await using first = await connect(ensemble.connectString, recommendedForApache);
+    await using second = await connect(ensemble.connectString, recommendedForApache);
+
+    const terms: { id: string; token: bigint }[] = [];
+    await using leader = lead(first, '/master', ({ token }) => void terms.push({ id: 'first', token }));
+    await expect.poll(() => terms).toHaveLength(1);
+    await using _successor = lead(second, '/master', ({ token }) => void terms.push({ id: 'second', token }));
+
+    const [locks, rivalLocks] = [lockManager(first, '/locks'), lockManager(second, '/locks')];
+    const isFree = () => rivalLocks.request('import', { ifAvailable: true }, (lock) => lock !== null);
+
+    const sent: string[] = [];
+    await using mails = new JobQueue<string, void>(first, '/jobs/mail');
+    await using worked = new JobQueue<string, void>(second, '/jobs/mail');
+    worked.work(({ data }) => void sent.push(data));
+
+    const greetings: (string | undefined)[] = [];
+    await first.create('/greeting');
+    const stream = watch(second, '/greeting').data$.subscribe(({ node }) => greetings.push(node?.text()));
+    test.onTestFinished(() => stream.unsubscribe());
+
+    const useAll = async (word: string): Promise<void> => {
+      expect(await isFree()).toBe(false);
+      await mails.add(word);
+      await expect.poll(() => sent).toContain(word);
+      await first.setData('/greeting', word);
+      await expect.poll(() => greetings.at(-1)).toBe(word);
+    };
+
+    await locks.request('import', async ({ signal }) => {
+      await useAll('before');
+      // The servers' leader goes first. In the end, each client has lost its server at least once.
+      const serversLeader = await ensemble.leader();
+      for (const member of [serversLeader, ...ensemble.others(serversLeader)]) {
+        await member.kill();
+        await ensemble.startAll();
+      }
+      await useAll('after');
+      expect(signal.aborted).toBe(false);
+    });
+    expect(await isFree()).toBe(true);
+    expect(sent).toEqual(['before', 'after']);
+
+    expect(terms.map(({ id }) => id)).toEqual(['first']);
+    await leader.close();
+    await expect.poll(() => terms.map(({ id }) => id)).toEqual(['first', 'second']);
+    expect(terms[1].token).toBeGreaterThan(terms[0].token);
+  },
+);
+
+it('on 3.4, a lock is refused with the version that it needs', async (test) => {
+  const ensemble = await startEnsemble('3.4', 1, test);
+  await using client = await connect(ensemble.connectString, recommendedForApache);
+  await expect(lockManager(client, '/locks').request('import', () => undefined)).rejects.toThrow(
+    /ZooKeeper 3\.5 or later/,
+  );
+});
