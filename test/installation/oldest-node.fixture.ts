@@ -29,8 +29,6 @@ const mails = new JobQueue(client, '/jobs/mail');
 const sent = new Promise((resolve) => mails.work(({ data }) => resolve(data)));
 await mails.add('ann');
 equal(await sent, 'ann');
-// This Node has no such symbol, and we add none. A program's own call works all the same.
-equal(Symbol.asyncDispose, undefined);
 await mails[Symbol.asyncDispose]();
 
 await client.create('/greeting');

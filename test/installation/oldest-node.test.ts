@@ -233,12 +233,9 @@ it('`await using` works in tsx', async (test) => {
   expect(await type('tsx main.mts')).toContain(`${RIGHT}\n`);
 });
 
-it('`await using` works after tsc, with a polyfill', async (test) => {
+it('`await using` works after tsc', async (test) => {
   const { cwd, type } = await openTerminal(test);
-  await write(cwd, {
-    'polyfill.mts': 'Symbol.dispose ??= Symbol();\nSymbol.asyncDispose ??= Symbol();\nexport {};',
-    'main.mts': `import './polyfill.mjs';${IMPORTS}${JOB}${PRINT}`,
-  });
+  await write(cwd, { 'main.mts': IMPORTS + JOB + PRINT });
   const tsc = join(inject('folder'), 'node_modules/typescript5/bin/tsc');
   await type(`node ${tsc} --noCheck --target es2022 --module nodenext main.mts`);
   expect(await type('node main.mjs')).toBe(`${RIGHT}\n`);

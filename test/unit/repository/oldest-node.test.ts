@@ -2,10 +2,8 @@
  * `engines` admits Node 20.0, but the types and the gate know a much later Node 20. So this looks for what came in
  * between. The stage `installation` runs the package on the oldest Node that it can get.
  */
-import { runInNewContext } from 'node:vm';
-import { parseAst } from 'rolldown/parseAst';
+import { posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { withSecondKeys } from '../../../package/disposal.js';
 import { filesBelow, read } from '../../../package/files.js';
 import { PARTS } from '../../../package/manifests.js';
 import { blocksOf } from '../../support/manual/blocks.fixture.ts';
@@ -96,45 +94,18 @@ describe('an API that Node 20.0 lacks', () => {
   });
 });
 
-describe('the second keys of disposal', () => {
-  const CODE = withSecondKeys(`
-    class Client { async [Symbol.asyncDispose]() { closed.push('client'); } }
-    ({ client: new Client(), file: { [Symbol.dispose]: () => closed.push('file') } });`);
-
-  /** @param symbols those that this Node has */
-  function disposablesWith(symbols: object) {
-    const closed: string[] = [];
-    return { closed, ...runInNewContext(CODE, { closed, Symbol: { for: Symbol.for, ...symbols } }) };
-  }
-
-  it("serve esbuild's `using`, and a program's own call, on a Node without the symbols", () => {
-    const { client, file, closed } = disposablesWith({});
-    client[Symbol.for('Symbol.asyncDispose')]();
-    file[Symbol.for('Symbol.dispose')]();
-    client.undefined();
-    expect(closed).toEqual(['client', 'file', 'client']);
+/** Whether `protocol/src/copies.ts` has run before the file does. Every other package imports the protocol. */
+function hasSymbols(path: string, seen = new Set([path])): boolean {
+  const imports = read(path).matchAll(/^import (?!type )(?:[^;']* from )?'(.*)';/gm);
+  return [...imports].some(([, from]) => {
+    if (!from.startsWith('.')) return /^(zookeeper-\w+-ts$|curator-ts)/.test(from);
+    const next = posix.join(path, '..', from);
+    return next.endsWith('.ts') && !seen.has(next) && hasSymbols(next, seen.add(next));
   });
+}
 
-  it('leave no trace where Node or a polyfill has the symbols', () => {
-    const [dispose, asyncDispose] = [Symbol(), Symbol()];
-    const { client, file, closed } = disposablesWith({ dispose, asyncDispose });
-    expect(Reflect.ownKeys(Object.getPrototypeOf(client))).toEqual(['constructor', asyncDispose]);
-    expect(Reflect.ownKeys(file)).toEqual([dispose]);
-    client[asyncDispose]();
-    file[dispose]();
-    expect(closed).toEqual(['client', 'file']);
-  });
-
-  it('are added once', () => expect(withSecondKeys(CODE)).toBe(CODE));
-
-  it('fit each source: a class has a method, and an object literal has a property', () => {
-    for (const path of SOURCES.filter((each) => each.endsWith('.ts'))) {
-      const text = read(path);
-      if (!/\[Symbol\.(dispose|asyncDispose)\]/.test(text)) continue;
-      // An example is also run as it is, without our build.
-      expect(path, 'an example defines no disposable').not.toMatch(/^examples/);
-      const untyped = text.replace(/(\[Symbol\.(?:dispose|asyncDispose)\]\(\)): [\w<>]+ \{/g, '$1 {');
-      expect(() => parseAst(withSecondKeys(untyped), { lang: 'ts' }), path).not.toThrow();
-    }
-  });
+it('each file with a disposal method is loaded after the symbols, which Node has only from 20.4 on', () => {
+  const files = SOURCES.filter((path) => /\[Symbol\.(dispose|asyncDispose)\](:|\(.*\{$)/m.test(read(path)));
+  expect(files).toContain('client/src/framework/framework.ts');
+  expect(files.filter((path) => !hasSymbols(path))).toEqual([]);
 });
