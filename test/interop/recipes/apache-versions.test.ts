@@ -1,9 +1,10 @@
-/** The four uses of the README on each version of Apache ZooKeeper that a package has, with the options that we recommend. */
+/** The four uses of the README on each version of Apache ZooKeeper that we name, with the options that we recommend. */
 import { expect, it, type TestContext } from 'vitest';
 import { connect, recommendedForApache } from 'zookeeper-client-ts';
 import { watch } from 'zookeeper-client-ts/rx';
 import { JobQueue, lead, lockManager } from 'zookeeper-recipes-ts';
 import { type ApacheVersion, javaOf, whyNoVersion } from '../../support/apache/versions.fixture.ts';
+import { startOldRelays } from '../../support/client/zookeeper-3.5.fixture.ts';
 import { EnsembleOfProcesses, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
 
 /** Each server must report the version, so that no test passes on other jars. */
@@ -19,12 +20,17 @@ async function startEnsemble(version: ApacheVersion, size: number, test: TestCon
   return ensemble;
 }
 
-it.for(['3.6', '3.8', '3.9'] as const)(
+// For 3.5, relays stand in front of 3.6.
+it.for(['3.5', '3.6', '3.8', '3.9'] as const)(
   'a leader, a lock, a job queue and a watch stream work on three servers of %s, and outlast a restart of each',
   async (version, test) => {
-    const ensemble = await startEnsemble(version, 3, test);
-    await using first = await connect(ensemble.connectString, recommendedForApache);
-    await using second = await connect(ensemble.connectString, recommendedForApache);
+    const ensemble = await startEnsemble(version === '3.5' ? '3.6' : version, 3, test);
+    await using relays = version === '3.5' ? await startOldRelays(ensemble.connectString) : undefined;
+    const { connectString } = relays ?? ensemble;
+    await using first = await connect(connectString, recommendedForApache);
+    await using second = await connect(connectString, recommendedForApache);
+    const states: string[] = [];
+    for (const client of [first, second]) client.on('state', (state) => void states.push(state));
 
     const terms: { id: string; token: bigint }[] = [];
     await using leader = lead(first, '/master', ({ token }) => void terms.push({ id: 'first', token }));
@@ -54,6 +60,7 @@ it.for(['3.6', '3.8', '3.9'] as const)(
 
     await locks.request('import', async ({ signal }) => {
       await useAll('before');
+      expect(states).toEqual([]);
       // The servers' leader goes first. In the end, each client has lost its server at least once.
       const serversLeader = await ensemble.leader();
       for (const member of [serversLeader, ...ensemble.others(serversLeader)]) {
@@ -69,6 +76,8 @@ it.for(['3.6', '3.8', '3.9'] as const)(
     expect(terms.map(({ id }) => id)).toEqual(['first']);
     await leader.close();
     await expect.poll(() => terms.map(({ id }) => id)).toEqual(['first', 'second']);
+    // Each client has asked each server at most once.
+    for (const refused of relays?.refused ?? []) expect(refused.length).toBeLessThanOrEqual(2);
     expect(terms[1].token).toBeGreaterThan(terms[0].token);
   },
 );

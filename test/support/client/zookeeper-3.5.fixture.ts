@@ -33,8 +33,6 @@ export interface OldRelays extends AsyncDisposable {
   readonly connectString: string;
   /** For each server, the operations that it has refused. */
   readonly refused: readonly (readonly string[])[];
-  /** Breaks all connections, so that clients move. */
-  reset(): void;
 }
 
 /** Starts one relay for each address of the connect string. They are ports of the loopback. */
@@ -46,9 +44,6 @@ export async function startOldRelays(connectString: string): Promise<OldRelays> 
   return {
     connectString: proxies.map((proxy) => proxy.connectString).join(),
     refused: servers.map(({ refused }) => refused),
-    reset: () => {
-      for (const proxy of proxies) proxy.reset();
-    },
     [Symbol.asyncDispose]: async () => void (await Promise.all(proxies.map((proxy) => proxy.close()))),
   };
 }
