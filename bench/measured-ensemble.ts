@@ -8,6 +8,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import type { LoadTarget } from './load-program.ts';
 import { ask, launch, type Make, usageOf } from './servers.ts';
 
@@ -104,7 +105,7 @@ export class MeasuredEnsemble implements AsyncDisposable {
       await mkdir(dataDir);
       await writeFile(join(dataDir, 'myid'), String(id));
       const settings = [
-        ...[`tickTime=${tickTimeMs}`, 'initLimit=10', 'syncLimit=5', `dataDir=${dataDir}`],
+        ...[`tickTime=${tickTimeMs}`, 'initLimit=10', 'syncLimit=5', `dataDir=${toPropertyValue(dataDir)}`],
         ...[`clientPort=${clientPort}`, 'clientPortAddress=127.0.0.1', 'maxClientCnxns=0'],
         ...['4lw.commands.whitelist=srvr,mntr', 'admin.enableServer=false'],
       ];

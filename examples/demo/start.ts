@@ -14,6 +14,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { type RunningConsole, startConsole } from 'zookeeper-console-ts';
+import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 
 const TICK_MS = 500;
 const SESSION_TIMEOUT_MS = 4000;
@@ -95,7 +96,7 @@ async function startServer(folder: string): Promise<string> {
   const file = join(folder, 'zoo.cfg');
   await writeFile(
     file,
-    `tickTime=${TICK_MS}\ndataDir=${join(folder, 'data')}\nclientPort=0\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n${WORDS}\n`,
+    `tickTime=${TICK_MS}\ndataDir=${toPropertyValue(join(folder, 'data'))}\nclientPort=0\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n${WORDS}\n`,
   );
   const server = new Player(
     'server',
@@ -142,7 +143,7 @@ class Ensemble {
         const dataDir = join(folder, String(id));
         await mkdir(dataDir, { recursive: true });
         await writeFile(join(dataDir, 'myid'), String(id));
-        const lines = [`tickTime=${TICK_MS}`, 'initLimit=10', 'syncLimit=4', `dataDir=${dataDir}`];
+        const lines = [`tickTime=${TICK_MS}`, 'initLimit=10', 'syncLimit=4', `dataDir=${toPropertyValue(dataDir)}`];
         lines.push(
           `clientPort=${ports[i]?.[2]}`,
           'clientPortAddress=127.0.0.1',

@@ -95,3 +95,7 @@ function withoutEscapes(text: string, line: number): string {
     return CONTROL[escaped] ?? escaped;
   });
 }
+
+/** Escapes a value, so that it keeps its backslashes and means the same in any encoding. Every path that we write needs it. */
+export const toPropertyValue = (text: string): string =>
+  text.replace(/[\\]/g, '\\\\').replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);

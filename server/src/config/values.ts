@@ -91,7 +91,3 @@ export const anyText =
 
 /** Removes the brackets of an IPv6 address. An empty name means localhost, as in Apache ZooKeeper. */
 export const hostOf = (text: string): string => (text === '' ? 'localhost' : text.replace(/^\[(.*)\]$/, '$1'));
-
-/** Escapes a text for a Java properties file, so that it means the same in any encoding. */
-export const toPropertyValue = (text: string): string =>
-  text.replace(/[\\]/g, '\\\\').replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { toPropertyValue } from '../../config/values.ts';
+import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import type { Authorities } from './authority.ts';
 import type { Files } from './output.ts';
 import { connectStringOf, OPERATOR, type Plan } from './plan.ts';

@@ -1,8 +1,8 @@
 import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readProperties } from 'zookeeper-protocol-ts';
+import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../../config/config.ts';
-import { toPropertyValue } from '../../config/values.ts';
 import type { FolderKey } from '../../config/zoo-cfg.ts';
 
 /**

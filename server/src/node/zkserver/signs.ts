@@ -6,6 +6,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { codeOf, decodeConfig, isError, toError, ZERO_ZXID } from 'zookeeper-protocol-ts';
+import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import { ConfigError, type ServerConfig } from '../../config/config.ts';
 import { isServiceLink } from '../../config/scripts/script-variables.ts';
 import { logsInOrder } from '../../storage/log-replay.ts';
@@ -103,13 +104,14 @@ function* ofFolders(start: Start): Generator<Sign> {
     const [hasSnapshots, hasLog] = [snapshotsIn(names).length > 0, logsInOrder(names).length > 0];
     if (!hasSnapshots && !hasLog) continue;
     const keys = [hasSnapshots ? dataKey : [], hasLog ? logKey : []].flat();
+    const value = configFile === undefined ? name : toPropertyValue(name);
     const completesSnapshots = !hasSnapshots && start.snapshotCount > 0 && near.includes(name);
     // Our image would use /data by itself, so the operator has chosen another folder.
     const isMeant = (isInContainer && name !== resolve(start.root, 'data')) || completesSnapshots;
     yield {
       name,
       finding: `holds ${hasSnapshots ? 'snapshots' : 'a transaction log'}, which this server would leave out`,
-      remedy: `set ${keys.map((key) => `${key}=${name}`).join(' and ')}${configFile ? ` in ${configFile}` : ''}`,
+      remedy: `set ${keys.map((key) => `${key}=${value}`).join(' and ')}${configFile ? ` in ${configFile}` : ''}`,
       stops: isMeant && (hasSnapshots ? isEmpty : lacksLog),
     };
   }
@@ -147,7 +149,7 @@ function* ofMemberLists(start: Start): Generator<Sign> {
     yield {
       name,
       finding: `lists ${count} members, and this server would be alone`,
-      remedy: `use a zoo.cfg with dynamicConfigFile=${name}`,
+      remedy: `use a zoo.cfg with dynamicConfigFile=${toPropertyValue(name)}`,
       stops: isInContainer && configFile === undefined,
     };
   }

@@ -10,6 +10,7 @@
  * `ensemble.dynamic.<version>`. The newest one counts there.
  */
 import { decodeConfig, logicalLines, readKey, readProperties, type ServerId } from 'zookeeper-protocol-ts';
+import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import type { Ensemble, Member } from '../../ensemble.ts';
 import type { Disk, Done } from '../../ports.ts';
 import { inOrder, planned, replaceFile, type Step } from '../../storage/steps.ts';
@@ -184,11 +185,8 @@ export function withDynamicConfigFile(zooCfg: Buffer, path: string, changes: Set
     const key = readKey(Buffer.from(logical, 'latin1').toString());
     return LIST_KEY.test(key) || changes.has(key) ? undefined : source;
   });
-  const escaped = path.replace(/[^ -[\]-~]/g, (sign) =>
-    sign === '\\' ? '\\\\' : `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
   const end = /\r\n?|\n/.exec(text)?.[0] ?? '\n';
-  const added = [...changes, ['dynamicConfigFile', escaped]].flatMap(([key, value]) =>
+  const added = [...changes, ['dynamicConfigFile', toPropertyValue(path)]].flatMap(([key, value]) =>
     value === undefined ? [] : `${key}=${value}${end}`,
   );
   lines.splice(Math.max(lines.lastIndexOf(undefined), 0), 0, added.join(''));
