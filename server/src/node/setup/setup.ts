@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { localShell } from '../file-tools/local-shell.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import type { Authorities } from './authority.ts';
@@ -40,6 +41,9 @@ export function setup(words: readonly string[]): void {
     `${earlier ? 'Renewed' : 'Wrote'} ${out}. The new certificates end on ${end}: run this command again before that.\n`,
   );
   console.log(earlier ? renewalSteps(out, plan) : firstSteps(out, plan));
+  const sign = localShell().unquotableIn(out);
+  if (sign !== undefined)
+    console.error(`warning: your shell may expand the ${sign} in ${out}, even in quotes. Escape it in these commands`);
   for (const path of edited)
     console.error(`warning: ${join(out, path)} was edited, and is not renewed. To get a new one, move it away`);
   const count = plan.hosts.length;

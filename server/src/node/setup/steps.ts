@@ -1,5 +1,6 @@
 /** What `zkserver setup` tells the operator to do. Each line with five spaces in front is a command. */
 import { isAbsolute, join } from 'node:path';
+import { localShell } from '../file-tools/local-shell.ts';
 import { HOME } from './install-script.ts';
 import { APPLICATION, connectStringOf, folderOf, isLocal, OPERATOR, type Plan } from './plan.ts';
 
@@ -22,18 +23,23 @@ Open port 2281 to the clients, and 2888 and 3888 between the machines.
 1. Start the members. If you will restore a backup, leave out --new:
 ${installing(out, plan, ' --new')}
 2. After a few seconds, check each one, and take its first backup:
-${commands(plan.hosts.map((host) => `ssh -t ${host} '${check}'`))}`;
+${commands(plan.hosts.map((host) => `ssh -t ${host} ${quoted(check)}`))}`;
 }
 
 /** A machine can have only one installed member, so those on the loopback run in their folders. */
 function startHere(out: string, { hosts }: Plan): string {
   const files = hosts.map((host) => pathIn(out, folderOf(host), 'zoo.cfg'));
+  const shell = localShell();
+  const { before, prefix, remark } = shell.variable('ZKCONSOLE_ENABLED', 'false');
   const start = (file: string, at: number) =>
-    `npx zkserver initialize --configfile ${file} --myid ${at + 1} && ZKCONSOLE_ENABLED=false npx zkserver start ${file}`;
+    shell.inTurn(
+      `npx zkserver initialize --configfile ${file} --myid ${at + 1}`,
+      `${prefix}npx zkserver start ${file}`,
+    );
   return `These steps are a trial on this machine, without backups or a start after a reboot.
 
 1. Start the members. To end one, give its zoo.cfg to "npx zkserver stop":
-${commands(files.map(start))}
+${[commands([...before, ...files.flatMap(start)]), ...(remark === undefined ? [] : [`   ${remark}`])].join('\n')}
 2. After a few seconds, check each one:
 ${commands(files.map((file) => `npx zkserver status ${file}`))}`;
 }
@@ -52,9 +58,12 @@ ${installing(out, plan, '')}
 
 const installing = (out: string, { hosts }: Plan, flags: string): string =>
   commands(
-    hosts.map((host) => {
+    hosts.flatMap((host) => {
       const [folder, target] = [folderOf(host), quoted(host.includes(':') ? `[${host}]:` : `${host}:`)];
-      return `scp -r ${pathIn(out, folder)} ${target} && ssh -t ${host} sudo sh ${folder}/install.sh${flags}`;
+      return localShell().inTurn(
+        `scp -r ${pathIn(out, folder)} ${target}`,
+        `ssh -t ${host} sudo sh ${folder}/install.sh${flags}`,
+      );
     }),
   );
 
@@ -62,8 +71,8 @@ const commands = (lines: readonly string[]): string => lines.map((line) => `    
 
 /** No command may take the path for a flag, nor scp for a host. */
 function pathIn(...parts: readonly string[]): string {
-  const path = join(...parts);
+  const path = localShell().path(join(...parts));
   return quoted(!isAbsolute(path) && /^-|:/.test(path) ? `./${path}` : path);
 }
 
-const quoted = (word: string): string => (/^[\w./:,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+const quoted = (word: string): string => localShell().quoted(word);

@@ -4,6 +4,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readSync, statSync } from '
 import { dirname, resolve } from 'node:path';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../../config/config.ts';
+import { localShell } from '../file-tools/local-shell.ts';
 import { FOREGROUND, isRegularFile, isRunning, type PidFile } from '../lock/pid-file.ts';
 import { ExitCode } from './exit-code.ts';
 import { heapArgumentsFor } from './larger-heap.ts';
@@ -193,9 +194,8 @@ export async function stop(source: ConfigSource): Promise<number> {
 
 /** Prints what `start` runs. */
 export async function printCommand(source: ConfigSource): Promise<number> {
-  const words = [process.execPath, ...foreground(source, await readConfig(source))]
-    .map((word) => `"${word}"`)
-    .join(' ');
-  console.log(`${words} >> "${outputFile()}" 2>&1 < /dev/null`);
+  const { inDoubleQuotes, nullDevice } = localShell();
+  const words = [process.execPath, ...foreground(source, await readConfig(source))].map(inDoubleQuotes).join(' ');
+  console.log(`${words} >> ${inDoubleQuotes(outputFile())} 2>&1 < ${nullDevice}`);
   return ExitCode.OK;
 }
