@@ -15,6 +15,6 @@ export {
   wishRecord,
 } from './operations/offers.ts';
 export { wordsOfJvmFlags } from './properties/jvm-flags.ts';
-export { toPropertyValue } from './properties/properties-file.ts';
+export { BACKSLASH_REMEDY, linesWithLoneBackslash, toPropertyValue } from './properties/properties-file.ts';
 export { TEST_TIME, type TestTime, type TimedHandler, type TimedSession, testTimeOf } from './test-time.ts';
 export { OWN_VERSION } from './version.ts';

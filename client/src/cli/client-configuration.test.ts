@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { configure } from './client-configuration.ts';
 import { ClientProperties } from './client-properties.ts';
@@ -14,6 +15,9 @@ function write(name: string, text: string): string {
   return join(folder, name);
 }
 
+/** @returns the file's path as a properties file has it */
+const pathTo = (name: string, text: string): string => toPropertyValue(write(name, text));
+
 async function read(lines: readonly string[], CLIENT_JVMFLAGS = '') {
   const warnings: string[] = [];
   const properties = new ClientProperties(write('client.properties', lines.join('\n')), { CLIENT_JVMFLAGS });
@@ -24,8 +28,8 @@ async function read(lines: readonly string[], CLIENT_JVMFLAGS = '') {
 const SECURE = 'zookeeper.client.secure=true';
 const sections = `Client { a.DigestLoginModule required username="bob" password="hunter2"; };
   Kerberos { a.Krb5LoginModule required; };`;
-const JAAS = `java.security.auth.login.config=${write('jaas.conf', sections)}`;
-const PROVIDER = `zookeeper.sasl.gssProvider=${write('gss.mjs', 'export default { initiate() {} };')}`;
+const JAAS = `java.security.auth.login.config=${pathTo('jaas.conf', sections)}`;
+const PROVIDER = `zookeeper.sasl.gssProvider=${pathTo('gss.mjs', 'export default { initiate() {} };')}`;
 const KERBEROS = [JAAS, PROVIDER, 'zookeeper.sasl.clientconfig=Kerberos'];
 
 it('the file adds to the JVM flags, and wins over them', async () => {
@@ -33,13 +37,13 @@ it('the file adds to the JVM flags, and wins over them', async () => {
   const options = await read(
     [
       SECURE,
-      `zookeeper.ssl.keyStore.location=${write('key.pem', key + cert)}`,
-      `zookeeper.ssl.trustStore.location=${write('ca.pem', ca)}`,
+      `zookeeper.ssl.keyStore.location=${pathTo('key.pem', key + cert)}`,
+      `zookeeper.ssl.trustStore.location=${pathTo('ca.pem', ca)}`,
       'zookeeper.ssl.enabledProtocols=TLSv1.3',
       'zookeeper.ssl.ciphersuites=TLS_AES_128_GCM_SHA256',
       'jute.maxbuffer=4096',
     ],
-    `-Dzookeeper.client.secure=false -D${JAAS} -Dzookeeper.ssl.quorum.clientAuth=need`,
+    `-Dzookeeper.client.secure=false -Djava.security.auth.login.config=${join(folder, 'jaas.conf')} -Dzookeeper.ssl.quorum.clientAuth=need`,
   );
   expect(options).toMatchObject({
     tls: { key, cert, ca: [ca], minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' },
@@ -66,6 +70,10 @@ it('zookeeper.sasl.client=false turns SASL off', async () => {
 
 it.each([
   ['SASL not used: no section Other in ', [JAAS, 'zookeeper.sasl.clientconfig=Other']],
+  [
+    ':2: zookeeper.ssl.keyStore.passwordPath: a single backslash is an escape, as in Java, so the file C:zk\\u0009ls is used',
+    [SECURE, 'zookeeper.ssl.keyStore.passwordPath=C:\\zk\\tls', 'zookeeper.ssl.keyStore.password=a\\b'],
+  ],
   ['TLS not used', ['zookeeper.ssl.trustStore.location=ca.pem']],
   [':1: zookeeper.request.timeout has no effect', ['zookeeper.request.timeout=1']],
   [':1: this line has no effect', ['hunter2']],

@@ -1,6 +1,14 @@
 /** Turns the Java client's properties (`ZKClientConfig`) into options of the shell. A security setting is followed or refused by name. */
 import { pathToFileURL } from 'node:url';
-import { type GssProvider, jaasCredentials, parseJaas, type SaslCredentials, toError } from 'zookeeper-protocol-ts';
+import {
+  type GssProvider,
+  jaasCredentials,
+  parseJaas,
+  printable,
+  type SaslCredentials,
+  toError,
+} from 'zookeeper-protocol-ts';
+import { BACKSLASH_REMEDY } from 'zookeeper-protocol-ts/internal';
 import { type TlsOptions, toConnectionOptions } from '../tls/tls-options.ts';
 import { type ClientProperties, readText } from './client-properties.ts';
 import type { ShellOptions } from './commands/shell-options.ts';
@@ -31,6 +39,8 @@ const FOLLOWED = new Set([
   ),
 ]);
 
+const PATH_KEY = /\.(location|keyLocation|passwordPath|gssProvider|login\.config)$/;
+
 /** Settings of servers, which often share `JVMFLAGS` with the shell, and choices between Java's implementations. */
 const IRRELEVANT =
   /^zookeeper\.(clientCnxnSocket|ssl\.(quorum\..*|clientAuth|clientHostnameVerification|authProvider|sslProvider|handshakeDetectionTimeoutMillis))$/;
@@ -45,6 +55,7 @@ export async function configure<Options extends Partial<ShellOptions>>(
 ): Promise<Options> {
   const isSecure = properties.flag(SECURE);
   checkKeys(properties, warn);
+  checkPaths(properties, warn);
   if (isSecure === undefined && [...properties.places.keys()].some((key) => key.startsWith(SSL))) {
     warn(`TLS not used: ${SECURE}=true is missing`);
   }
@@ -69,6 +80,14 @@ function checkKeys(properties: ClientProperties, warn: Warn): void {
     }
     // Any other line may be a password that slipped out of its own line.
     if (place) warn(`${place}: ${key.startsWith('zookeeper.') ? key : 'this line'} has no effect`);
+  }
+}
+
+function checkPaths(properties: ClientProperties, warn: Warn): void {
+  for (const key of properties.withLoneBackslash) {
+    if (!FOLLOWED.has(key) || !PATH_KEY.test(key)) continue;
+    const used = `the file ${printable(properties.text(key) ?? '')} is used`;
+    warn(`${properties.describe(key)}: a single backslash is an escape, as in Java, so ${used}: ${BACKSLASH_REMEDY}`);
   }
 }
 

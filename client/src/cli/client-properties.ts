@@ -7,21 +7,28 @@ import {
   readProperties,
   toError,
 } from 'zookeeper-protocol-ts';
+import { linesWithLoneBackslash } from 'zookeeper-protocol-ts/internal';
 import { CommandError } from './commands/command-error.ts';
 
 export class ClientProperties {
   readonly values: Map<string, string>;
   /** `file:line` of each property that the file sets. */
   readonly places = new Map<string, string>();
+  /** The properties that the file writes like a path of Windows, and that have lost a backslash. */
+  readonly withLoneBackslash = new Set<string>();
 
   /** @throws CommandError */
   constructor(file: string | undefined, env: NodeJS.ProcessEnv) {
     this.values = new Map(propertiesOfJvmFlags(`${env.CLIENT_JVMFLAGS ?? ''} ${env.JVMFLAGS ?? ''}`));
     if (file === undefined) return;
     try {
-      for (const { key, value, line } of readProperties(readText('-client-configuration', file))) {
+      const text = readText('-client-configuration', file);
+      const lone = linesWithLoneBackslash(text);
+      for (const { key, value, line } of readProperties(text)) {
         this.values.set(key, value);
         this.places.set(key, `${file}:${line}`);
+        if (lone.has(line)) this.withLoneBackslash.add(key);
+        else this.withLoneBackslash.delete(key);
       }
     } catch (error) {
       throw error instanceof PropertySyntaxError ? new CommandError(`${file}:${error.line}: ${error.message}`) : error;

@@ -69,6 +69,24 @@ export function logicalLines(text: string): LogicalLine[] {
 export const readKey = (logical: string): string =>
   withoutEscapes(split(logical).key.replace(/\\+u(?![0-9a-fA-F]{4})/g, 'u'), 0).trim();
 
+/**
+ * The lines whose value has a backslash that was hardly meant as an escape, if the value is a path. Java's own writer
+ * puts one only before `\`, `:`, `=`, `#`, `!` and a space, and in `\u0041`. No path has a tab or a line end.
+ */
+export function linesWithLoneBackslash(text: string): ReadonlySet<number> {
+  const found = logicalLines(text).filter(({ logical, source }) => {
+    const unescaped = split(logical).value.replace(/\\([\\:=#! ]|u[0-9a-fA-F]{4})/g, '');
+    return unescaped.includes('\\') || ENDS_AT_DRIVE.test(source);
+  });
+  return new Set(found.map(({ line }) => line));
+}
+
+/** `dataDir=D:\` swallows the next line. */
+const ENDS_AT_DRIVE = /^.*[=:\s][a-z]:\\$/im;
+
+/** For a path that has lost its backslashes. */
+export const BACKSLASH_REMEDY = 'in a path, write / or \\\\ for each backslash';
+
 const isComment = (line: string): boolean => line.startsWith('#') || line.startsWith('!');
 
 /** `String.trim` of Java. */
@@ -91,7 +109,8 @@ const CONTROL: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f
 function withoutEscapes(text: string, line: number): string {
   return text.replace(/\\(u[0-9a-fA-F]{4}|.)/gs, (_, escaped: string) => {
     if (escaped.length > 1) return String.fromCharCode(Number.parseInt(escaped.slice(1), 16));
-    if (escaped === 'u') throw new PropertySyntaxError(line, '\\u is not followed by four hex digits');
+    if (escaped === 'u')
+      throw new PropertySyntaxError(line, `\\u is not followed by four hex digits: ${BACKSLASH_REMEDY}`);
     return CONTROL[escaped] ?? escaped;
   });
 }

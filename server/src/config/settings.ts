@@ -1,4 +1,5 @@
 import { PropertySyntaxError, readProperties } from 'zookeeper-protocol-ts';
+import { linesWithLoneBackslash } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from './config.ts';
 import type { ConfigDraft } from './draft.ts';
 import { JAVA_PROPERTIES, PROPERTY_PREFIX } from './java-properties.ts';
@@ -16,6 +17,8 @@ export interface Setting {
   /** Where Apache ZooKeeper reads it. */
   readonly from: ReadFrom;
   readonly isInFile: boolean;
+  /** Set if the value was written like a path of Windows, and has lost a backslash. */
+  readonly hasLoneBackslash?: true;
 }
 
 /** A warning about a setting. */
@@ -32,7 +35,12 @@ export interface Remark {
  * @throws ConfigError
  */
 export function settingsOfFile(text: string, file: string): Setting[] {
-  return lastOfEach(read(text, file).map(({ key, value, line }) => settingAt(`${file}:${line}`, key, value)));
+  const lone = linesWithLoneBackslash(text);
+  const settings = read(text, file).map(({ key, value, line }): Setting => {
+    const setting = settingAt(`${file}:${line}`, key, value);
+    return lone.has(line) ? { ...setting, hasLoneBackslash: true } : setting;
+  });
+  return lastOfEach(settings);
 }
 
 /** A line of zoo.cfg, or a variable or flag that stands for one. */

@@ -15,6 +15,7 @@ import {
 } from './config.ts';
 import type { ConfigDraft } from './draft.ts';
 import { EnsembleLineError, EnsembleLines } from './ensemble-lines.ts';
+import { backslashWarnings, withWarnings } from './lone-backslashes.ts';
 import { type IdSources, type OwnId, ownIdIn } from './own-id.ts';
 import { isSaslSetting, readSaslSettings, type SaslSources } from './sasl-settings.ts';
 import {
@@ -58,8 +59,10 @@ export interface ParsedZooCfg {
   readonly places: ReadonlyMap<string, string>;
 }
 
-/** What only `zkserver` knows. */
+/** What only `zkserver` or the machine knows. */
 export interface CommandSources {
+  /** Makes a path absolute, for messages. */
+  readonly resolve?: (path: string) => string;
   /** The lines of the properties that come from a script. */
   readonly propertyPlaces?: ReadonlyMap<string, string>;
   /** Replace the lines of the text, for a server without a zoo.cfg. */
@@ -73,10 +76,30 @@ export interface CommandSources {
  * @throws ConfigError for malformed or missing settings, and for settings that would be dangerous to ignore
  */
 export function parseZooCfg(text: string, options: ZooCfgOptions, sources: CommandSources = {}): ParsedZooCfg {
+  const { settings = settingsOfFile(text, options.file), resolve = (path) => path } = sources;
+  try {
+    const parsed = parseSettings(text, options, { ...sources, settings });
+    const pathOf = ({ key, value }: Setting): string =>
+      resolve(key === 'dataDir' || key === 'dataLogDir' ? parsed.config[key] : value);
+    return { ...parsed, warnings: [...backslashWarnings(settings, pathOf), ...parsed.warnings] };
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    throw withWarnings(
+      error,
+      backslashWarnings(settings, ({ value }) => resolve(value)),
+    );
+  }
+}
+
+function parseSettings(
+  text: string,
+  options: ZooCfgOptions,
+  sources: CommandSources & { readonly settings: readonly Setting[] },
+): ParsedZooCfg {
   const { file, properties = new Map(), readMyid } = options;
   const {
     propertyPlaces,
-    settings: ofFile = settingsOfFile(text, file),
+    settings: ofFile,
     idSources = (dataDir) => ({ myidFile: `${dataDir}/myid`, myid: readMyid?.(dataDir) ?? '' }),
   } = sources;
   const settings = [...settingsOfProperties(properties, propertyPlaces), ...ofFile];

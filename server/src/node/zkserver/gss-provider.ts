@@ -1,5 +1,7 @@
+import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { type GssProvider, toError } from 'zookeeper-protocol-ts';
+import { backslashWarnings, withWarnings } from '../../config/lone-backslashes.ts';
 import { GSS_PROVIDER_KEY } from '../../config/sasl-settings.ts';
 import { badSetting, type Setting } from '../../config/settings.ts';
 
@@ -8,7 +10,8 @@ export async function loadGssProvider(settings: readonly Setting[]): Promise<Gss
   const setting = settings.findLast(({ key }) => key === GSS_PROVIDER_KEY);
   if (setting === undefined) return undefined;
   const loaded: { default?: GssProvider } = await import(pathToFileURL(setting.value).href).catch((error) => {
-    throw badSetting(setting, toError(error).message);
+    const warnings = backslashWarnings([setting], ({ value }) => resolve(value));
+    throw withWarnings(badSetting(setting, toError(error).message), warnings);
   });
   if (loaded.default === undefined) throw badSetting(setting, `${setting.value} has no default export`);
   return loaded.default;

@@ -107,7 +107,7 @@ async function parse(
       : await loadGssProvider([...settingsOfProperties(properties, places), ...settings]),
     readDynamicConfig: (list) => read(list).text,
   };
-  const parsed = parseZooCfg(text, options, { propertyPlaces: places, settings, idSources });
+  const parsed = parseZooCfg(text, options, { propertyPlaces: places, settings, idSources, resolve });
   return { ...parsed, warnings: [...warnings, ...parsed.warnings], heapFlags };
 }
 

@@ -1,0 +1,26 @@
+/**
+ * Paths of Windows in a zoo.cfg, such as `dataDir=C:\zookeeper\data`. Java reads that as `C:zookeeperdata`, and so have
+ * all our releases. A server may have its data there, so we warn, and never correct the path.
+ */
+import { printable } from 'zookeeper-protocol-ts';
+import { BACKSLASH_REMEDY } from 'zookeeper-protocol-ts/internal';
+import { ConfigError } from './config.ts';
+import type { Setting } from './settings.ts';
+
+const FOLDER_KEY = /^data(Log)?Dir$/;
+const FILE_KEY = /^dynamicConfigFile$|Store\.(location|keyLocation|passwordPath)$|^sasl\.gssProvider$/;
+
+/** @param pathOf the file or folder that the server uses for a setting */
+export const backslashWarnings = (settings: readonly Setting[], pathOf: (setting: Setting) => string): string[] =>
+  settings.flatMap((setting) => {
+    const { key, place, hasLoneBackslash } = setting;
+    const isFolder = FOLDER_KEY.test(key);
+    if (!hasLoneBackslash || !(isFolder || FILE_KEY.test(key))) return [];
+    const used = `the ${isFolder ? 'folder' : 'file'} ${printable(pathOf(setting))} is used`;
+    const ofData = isFolder ? '. If it holds data, first stop the server and move the data' : '';
+    return `${place}: ${key}: a single backslash is an escape, as in Apache ZooKeeper, so ${used}: ${BACKSLASH_REMEDY}${ofData}`;
+  });
+
+/** A lost backslash often causes another error, such as a missing `myid`. Nobody would see the warnings then. */
+export const withWarnings = (error: ConfigError, warnings: readonly string[]): ConfigError =>
+  warnings.length === 0 ? error : new ConfigError([error.message, ...warnings].join('\n'), { cause: error });
