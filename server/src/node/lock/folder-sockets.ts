@@ -153,10 +153,12 @@ function remove(path: string): void {
 /** The longest socket path that every system supports. Node silently truncates a longer one. */
 const SOCKET_PATH_BYTES_MAX = 103;
 
+const fitsSocket = (path: string): boolean => Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX;
+
 /** Gives a path to a socket that is short enough, and valid until the work is done. */
 async function withShortPath<T>(place: string, name: string, work: (path: string) => Promise<T>): Promise<T> {
   const path = join(place, name);
-  if (Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX) return work(path);
+  if (fitsSocket(path)) return work(path);
   if (process.platform === 'linux') {
     const descriptor = openSync(place, 'r');
     try {
@@ -165,7 +167,9 @@ async function withShortPath<T>(place: string, name: string, work: (path: string
       closeSync(descriptor);
     }
   }
-  const link = join(tmpdir(), newFolderUserName().slice(0, 15));
+  const ticket = newFolderUserName().slice(0, 15);
+  // On macOS, a user's temporary folder alone takes 48 bytes.
+  const link = join(fitsSocket(join(tmpdir(), ticket, name)) ? tmpdir() : '/tmp', ticket);
   symlinkSync(place, link);
   try {
     return await work(join(link, name));
