@@ -28,16 +28,14 @@ describe('the history of the shell', () => {
     expect(new HistoryFile(path).lines).toEqual(['get /größe', 'ls /']);
   });
 
-  it.skipIf(process.platform === 'win32')(
-    'can be read by its owner alone, also where it could be read by others',
-    () => {
-      new HistoryFile(path).add('ls /');
-      expect(statSync(path).mode & 0o777).toBe(0o600);
-      chmodSync(path, 0o644);
-      new HistoryFile(path);
-      expect(statSync(path).mode & 0o777).toBe(0o600);
-    },
-  );
+  it('can be read by its owner alone, also where it could be read by others', ({ skip }) => {
+    skip(process.platform === 'win32', 'Windows has no file modes');
+    new HistoryFile(path).add('ls /');
+    expect(statSync(path).mode & 0o777).toBe(0o600);
+    chmodSync(path, 0o644);
+    new HistoryFile(path);
+    expect(statSync(path).mode & 0o777).toBe(0o600);
+  });
 
   it('keeps no line that may hold a password, and none that begins with a space', () => {
     const history = new HistoryFile(path);
@@ -73,7 +71,8 @@ describe('the history of the shell', () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it.skipIf(process.platform === 'win32')('leaves a device in its place as it is', () => {
+  it('leaves a device in its place as it is', ({ skip }) => {
+    skip(process.platform === 'win32', 'Windows has no /dev/null');
     const before = statSync('/dev/null').mode;
     symlinkSync('/dev/null', path);
     new HistoryFile(path).add('ls /');

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { ALL_ADDRESSES } from '../config/config.ts';
 import type { Address, Closeable, Stream, StreamHandler } from '../ports.ts';
 import { TcpNetwork } from './tcp.ts';
+import { isWine } from './wine.fixture.ts';
 
 const opened: (Closeable | Socket)[] = [];
 afterEach(() => {
@@ -94,7 +95,8 @@ describe('TcpNetwork', () => {
     expect(await received).toBe('call me back');
   });
 
-  test('reports a connection that its client resets', async () => {
+  test('reports a connection that its client resets', async ({ skip }) => {
+    skip(isWine, 'Wine reports a reset as an orderly end');
     let socket: Socket | undefined;
     const error = new Promise<Error | undefined>((resolve) => {
       void listen('127.0.0.1', () => ({ ...silent, onBytes: () => socket?.resetAndDestroy(), onClose: resolve })).then(

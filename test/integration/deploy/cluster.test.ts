@@ -4,8 +4,9 @@ import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed } from 'vitest';
+import { isSkipped } from '../../support/process/needed-programs.fixture.ts';
 import { CLUSTER_PROGRAMS, Cluster, isReady, MISSING_IMAGE } from './cluster.fixture.ts';
-import { CHART, EVERYTHING, flagsOf, helm, isSkipped, parentOf, type Rendered, run } from './rendering.fixture.ts';
+import { CHART, EVERYTHING, flagsOf, helm, parentOf, type Rendered, run } from './rendering.fixture.ts';
 
 /** Each is the output of `git archive --format=tgz --prefix=curator-ts/ COMMIT:deploy/chart`. */
 const FIXTURES = fileURLToPath(new URL('fixtures', import.meta.url));

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished
 import { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { Database } from '../../../server/src/database.ts';
 import { apply, createTxn, snapshotOf } from '../../../server/src/storage/snapshot.fixture.ts';
+import { isSkipped } from '../../support/process/needed-programs.fixture.ts';
 import { whyNoNamespaces } from '../ensemble/network-namespaces.fixture.ts';
 import { ChartDeployment } from './chart.fixture.ts';
 import { ComposeDeployment } from './compose.fixture.ts';
@@ -17,7 +18,6 @@ import type { Deployment, Site } from './deployment.fixture.ts';
 import { buildImage } from './image.fixture.ts';
 import { Members } from './members.fixture.ts';
 import { Network } from './network.fixture.ts';
-import { isSkipped } from './rendering.fixture.ts';
 import { connectTo, Workload } from './workload.fixture.ts';
 
 const DEPLOYMENTS = [

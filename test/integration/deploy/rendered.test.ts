@@ -4,13 +4,13 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { isSkipped } from '../../support/process/needed-programs.fixture.ts';
 import { buildContext } from './image.fixture.ts';
 import {
   CHART,
   EVERYTHING,
   flagsOf,
   helm,
-  isSkipped,
   parentOf,
   REPOSITORY,
   type Rendered,

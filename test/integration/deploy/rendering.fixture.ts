@@ -1,5 +1,5 @@
 /** Runs Helm and Compose, and reads what they render. */
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { devNull, tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -92,17 +92,4 @@ export async function renderCompose(files: readonly string[], variables: object)
   if (stderr !== '') throw new Error(`docker-compose warns: ${stderr}`);
   // The output is a Compose file again, so it still has $$ for $.
   return JSON.parse(stdout.replaceAll('$$', () => '$'));
-}
-
-/**
- * Whether a suite must be skipped. It prints the reason.
- * @throws Error with that reason in the full run, which sets INTEROP_REQUIRED
- */
-export function isSkipped(suite: string, programs: readonly string[], otherReason?: string): boolean {
-  const missing = programs.find((program) => spawnSync(program, ['--help']).error !== undefined);
-  const reason = missing === undefined ? otherReason : `${missing} is not on the PATH`;
-  if (reason === undefined) return false;
-  if (process.env.INTEROP_REQUIRED !== undefined) throw new Error(reason);
-  console.warn(`skipped, ${suite}: ${reason}`);
-  return true;
 }

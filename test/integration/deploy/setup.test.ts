@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { blocksOf } from '../../support/manual/blocks.fixture.ts';
+import { isSkipped } from '../../support/process/needed-programs.fixture.ts';
 import { whyNoNamespaces } from '../ensemble/network-namespaces.fixture.ts';
 import { installPackage, Machines } from './machines.fixture.ts';
-import { isSkipped, REPOSITORY } from './rendering.fixture.ts';
+import { REPOSITORY } from './rendering.fixture.ts';
 
 const HOSTS = ['zk1.example', 'zk2.example', 'zk3.example'];
 const HOME = '/var/lib/zkserver';

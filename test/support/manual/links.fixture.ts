@@ -1,6 +1,6 @@
 /** Reads the Markdown pages of a folder: the repository, or the installed package. */
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join, posix } from 'node:path';
 
 const withoutBlocks = (text: string): string => text.replace(/^ *```.*?^ *```/gms, '');
 
@@ -24,7 +24,7 @@ function anchorsOf(text: string): Set<string> {
 export function linksOf(root: string, page: string): { path: string; anchor: string | undefined }[] {
   const text = withoutBlocks(readFileSync(join(root, page), 'utf8')).replace(/`[^`\n]*`/g, 'code');
   return [...text.matchAll(/(?<!\\)\]\((?!https?:)([^)#\s]*)(?:#([^)\s]*))?\)/g)].map(([, file, anchor]) => ({
-    path: file ? join(dirname(page), file) : page,
+    path: file ? posix.join(posix.dirname(page), file) : page,
     anchor,
   }));
 }

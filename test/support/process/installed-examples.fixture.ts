@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process';
 import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll } from 'vitest';
@@ -26,7 +26,8 @@ export function installExamples(others: readonly string[] = []): (file: string) 
     const installed = join(folder, 'node_modules/curator-ts');
     await mkdir(installed, { recursive: true });
     const { stdout } = await run(process.execPath, [join(root, 'test/tools/pack.js'), folder, '.']);
-    await run('tar', ['-xzf', stdout.trim(), '-C', installed, '--strip-components=1']);
+    // GNU tar would take a drive's letter for a host.
+    await run('tar', ['-xzf', `../../${basename(stdout.trim())}`, '--strip-components=1'], { cwd: installed });
     for (const name of [...Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies }), ...others]) {
       const link = join(folder, 'node_modules', name);
       await mkdir(dirname(link), { recursive: true });

@@ -9,7 +9,9 @@ import { pagesIn, proseOf, tablesOf } from '../../support/manual/pages.fixture.t
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 const filesIn = (folder: string): string[] =>
-  readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((name) => join(folder, name));
+  readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map(
+    (name) => `${folder}/${name.replaceAll('\\', '/')}`,
+  );
 
 const codeIn = (text: string): string[] => text.match(/`[^`]+`/g) ?? [];
 /** Only names of several words: a single one, such as `data`, is found anywhere. */

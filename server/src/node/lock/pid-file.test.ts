@@ -36,7 +36,8 @@ describe('a pid file', () => {
   });
 });
 
-test.runIf(process.platform === 'linux')('a device instead of a pid file is neither read nor removed', () => {
+test('a device instead of a pid file is neither read nor removed', ({ skip }) => {
+  skip(process.platform !== 'linux', 'only Linux has /dev/full');
   const file = new PidFile(join(folder, 'pid'));
   symlinkSync('/dev/full', file.path);
   expect(() => file.write(4711)).toThrow('ENOSPC');
@@ -45,7 +46,9 @@ test.runIf(process.platform === 'linux')('a device instead of a pid file is neit
   expect(readlinkSync(file.path)).toBe('/dev/full');
 });
 
-describe.runIf(process.platform === 'linux')('a process', () => {
+describe('a process', () => {
+  beforeEach(({ skip }) => skip(process.platform !== 'linux', 'only Linux has /proc'));
+
   /** Behaves as if it were a server of this file. */
   const serverOf = (file: string, word = FOREGROUND) =>
     spawn(process.execPath, ['-e', 'process.stdin.resume()', '--', word, file], { cwd: folder, stdio: 'pipe' });

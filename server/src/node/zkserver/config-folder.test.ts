@@ -1,7 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import { FolderChoice } from './config-folder.ts';
 
 let folder: string;
@@ -15,7 +16,7 @@ const names = () => [join(folder, 'données'), join(folder, 'donnÃ©es')] as co
 
 function choose(): ReturnType<FolderChoice['choose']> {
   const [name, ofOriginal] = names();
-  return new FolderChoice('zoo.cfg', `dataDir=${ofOriginal}\n`).choose('dataDir', name);
+  return new FolderChoice('zoo.cfg', `dataDir=${toPropertyValue(ofOriginal)}\n`).choose('dataDir', name);
 }
 
 test('a name outside of ASCII means the folder that the original opens, which is said', () => {
@@ -23,7 +24,7 @@ test('a name outside of ASCII means the folder that the original opens, which is
   const { folder: chosen, warning } = choose();
   expect(chosen).toBe(ofOriginal);
   expect(warning).toContain('reads ISO-8859-1');
-  expect(warning).toContain(`${folder}/donn\\u00e9es`);
+  expect(warning).toContain(`${toPropertyValue(folder + sep)}donn\\u00e9es`);
   mkdirSync(name);
   expect(choose().folder).toBe(ofOriginal);
 });

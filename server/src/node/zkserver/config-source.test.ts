@@ -72,7 +72,8 @@ it.each<[string[], Record<string, string>, ConfigArguments, RegExp]>([
   expect(() => find(given)).toThrow(message);
 });
 
-it.skipIf(process.platform === 'win32')('a link to a zoo.cfg that is not mounted stops the start', async () => {
+it('a link to a zoo.cfg that is not mounted stops the start', async ({ skip }) => {
+  skip(process.platform === 'win32', 'on Windows, a link to a file needs a privilege');
   prepare([], { ZOO_CONF_DIR: '.' });
   symlinkSync('unmounted', 'zoo.cfg');
   await expect(readConfig(find())).rejects.toThrow('zoo.cfg: ENOENT');

@@ -33,7 +33,8 @@ it('follows the scripts in ZOOCFGDIR, wherever zoo.cfg is', async () => {
   expect((await readZooCfg(beside({}))).config.requiredAuthSchemes).toEqual(['sasl']);
 });
 
-it.skipIf(process.platform === 'win32')('refuses a script that it cannot read', async () => {
+it('refuses a script that it cannot read', async ({ skip }) => {
+  skip(process.platform === 'win32', 'on Windows, a link to a file needs a privilege');
   const zooCfg = beside({});
   symlinkSync('unmounted', join(zooCfg, '../java.env'));
   await expect(readZooCfg(zooCfg)).rejects.toThrow(/java\.env: .*make it readable/);

@@ -139,7 +139,10 @@ const QUIET: Readonly<Record<string, Machine>> = {
 const namesOf = (lines: readonly string[]): string => lines.map((line) => line.split(' ')[0]).join(' ');
 const SILENCE = { stops: false, lines: [] };
 
-describe.skipIf(process.platform === 'win32')('signs of data or members, at the paths of Linux', () => {
+const isWindows = process.platform === 'win32';
+if (isWindows) console.warn('skipped, signs of data or members: Windows lacks the paths of Linux');
+
+describe.skipIf(isWindows)('signs of data or members, at the paths of Linux', () => {
   it.each(STOPPING)(
     '%s stops the start with %j, until it is followed or ignored',
     async (...[names, machine, remedy]) => {
