@@ -1,0 +1,110 @@
+/**
+ * The package with Node for Windows. Wine shows mistakes in paths, quoting and missing calls. It proves nothing about
+ * durability, files in use, the lock of a data folder, or PowerShell.
+ */
+import { existsSync } from 'node:fs';
+import { mkdtemp, readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, it } from 'vitest';
+import { blocksOf } from '../support/manual/blocks.fixture.ts';
+import { root, run, write } from '../support/process/user.fixture.ts';
+import { lacksWine, onDriveZ, Wine } from './wine.fixture.ts';
+
+const ZOO_CFG = 'clientPort=0\r\nclientPortAddress=127.0.0.1\r\nadmin.enableServer=false\r\n';
+const addressIn = (log: string): string | undefined => [...log.matchAll(/serving on (\S+:\d+)/g)].at(-1)?.[1];
+
+describe.skipIf(lacksWine)('on Windows', () => {
+  let wine: Wine;
+
+  beforeAll(async () => {
+    wine = new Wine(await mkdtemp(join(inject('folder'), 'wine-')));
+    await wine.install();
+    const cwd = await write(wine.project, { 'package.json': {} });
+    await run('npm', ['install', '--no-audit', '--no-fund', '--no-bin-links', inject('tarball')], { cwd });
+    // The npm of Windows writes the commands' scripts for cmd.
+    await wine.run('npm rebuild --ignore-scripts');
+    // Each ends with a `goto` that fails on purpose. The cmd of Windows runs the rest of that line, and Wine's doesn't.
+    const bin = join(cwd, 'node_modules/.bin');
+    for (const name of (await readdir(bin)).filter((each) => each.endsWith('.cmd'))) {
+      const script = await readFile(join(bin, name), 'utf8');
+      await write(bin, { [name]: script.replace(/^endLocal & goto .* title %COMSPEC% & /m, '') });
+    }
+  });
+  afterEach(() => wine.endAll());
+  // Also after a failed installation.
+  afterAll(() => wine.endAll());
+
+  it.each([
+    ['one server', '', /took over .* after the kill/],
+    ['three servers', '--ensemble', /is master on what is left of the ensemble/],
+  ])('the demo runs to its end on %s', async (_, flag, result) => {
+    await run(process.execPath, ['package/build-examples.js'], { cwd: root });
+    expect(await wine.run(`node "${onDriveZ(join(root, 'examples/dist/demo/start.js'))}" ${flag}`)).toMatch(result);
+  });
+
+  it("the README's program leads, takes a lock, runs a job and watches a value", async () => {
+    const [program = ''] = blocksOf('ts', await readFile(join(root, 'README.md'), 'utf8'));
+    await write(wine.project, { 'main.mjs': program });
+    const lines = [/^leading, with fencing token \d+$/m, /^importing$/m, /^sending to ann@/m, /^greeting: hello$/m];
+    expect(await wine.start(['node main.mjs'], ...lines)).toMatch(/^(.+\n){4}$/);
+  });
+
+  it('zkserver starts, answers and stops, and keeps what zkcli wrote for its next start', async () => {
+    await write(wine.project, { 'zoo.cfg': `dataDir=C:\\\\my project\\\\temp\r\n${ZOO_CFG}` });
+    expect(await wine.run('npx zkserver start zoo.cfg')).toContain('STARTED');
+    expect(await wine.run('npx zkserver status zoo.cfg')).toContain('Mode: standalone');
+    const log = await readFile(join(wine.project, 'zookeeper.out'), 'utf8');
+    expect(log).not.toContain('backslash');
+    await wine.run(`npx zkcli -server ${addressIn(log)} create /greeting "hello, Windows"`);
+    expect(await wine.run('npx zkserver stop zoo.cfg')).toContain('STOPPED');
+    expect(existsSync(join(wine.project, 'temp/version-2/log.1'))).toBe(true);
+
+    const again = await wine.start(['npx zkserver start-foreground zoo.cfg'], /serving on \S+:\d+/);
+    expect(await wine.run(`npx zkcli -server ${addressIn(again)} get /greeting`)).toContain('hello, Windows');
+  });
+
+  it('what print-cmd prints starts a server, which names the folder of a path with single backslashes', async () => {
+    await write(wine.project, { 'lone.cfg': `dataDir=C:\\zookeeper\\data\r\n${ZOO_CFG}` });
+    const printed = await wine.run('set ZOO_LOG_DIR=.', 'npx zkserver print-cmd lone.cfg');
+    await write(wine.project, { 'zookeeper.out': '' });
+    await wine.start(printed.match(/^".*/m) ?? []);
+    const log = () => readFile(join(wine.project, 'zookeeper.out'), 'utf8');
+    await expect.poll(log).toContain('serving on');
+    expect(await log()).toContain('the folder C:\\my project\\zookeeperdata is used');
+    expect(existsSync(join(wine.project, 'zookeeperdata/version-2'))).toBe(true);
+  });
+
+  it('the steps that zkserver setup prints for a trial work as they stand', async () => {
+    // The ports are fixed, so each run takes an address of its own.
+    const host = `127.106.${(process.pid >> 8) % 256}.${process.pid % 256}`;
+    const steps = await wine.run(`npx zkserver setup --out "my trial" ${host}`);
+    const commands = steps.match(/(?<=^ {5})\S.*/gm) ?? [];
+    expect(commands).toHaveLength(7);
+    const [variable, initialize, start, status, application, zkcli, zkconsole] = commands;
+    await wine.run(initialize);
+    expect(await wine.run(variable, start)).toMatch(/STARTED\n$/);
+    await wine.start([application], /^leading, with fencing token/m);
+    expect(await wine.run(status)).toContain('Mode: leader');
+    expect(await wine.run(zkcli)).toContain('[application, zookeeper]');
+    await wine.start([zkconsole], /http:\/\/\S+token=/);
+  });
+
+  it('a TestingCluster keeps a write when its leader is killed', async () => {
+    await write(wine.project, {
+      'cluster.mjs': `
+import { connect } from 'curator-ts';
+import { TestingCluster } from 'curator-ts/testing';
+const cluster = await TestingCluster.start(3);
+const client = await connect(cluster.connectString);
+await client.create('/a', { data: 'kept' });
+const { leader } = cluster;
+await cluster.kill(leader);
+await cluster.newLeader({ not: leader });
+console.log(String((await client.getData('/a')).data));
+await client.close();
+await cluster.close();
+`,
+    });
+    expect(await wine.run('node cluster.mjs')).toMatch(/^kept$/m);
+  });
+});
