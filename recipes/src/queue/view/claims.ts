@@ -146,7 +146,9 @@ export class Claims {
     if (this.#open.get(item.name) !== claim) return;
     this.#open.delete(item.name);
     if (!claim.isWon) this.#undecided--;
-    if (!claim.isWon && (end.kind === 'deleted' || end.kind === 'locked')) view.onCollision(claim.startedAt);
+    const { takesBatches = false } = this.#options;
+    if (!claim.isWon && (end.kind === 'deleted' || end.kind === 'locked'))
+      view.onCollision(claim.startedAt, { takesBatches });
     if (end.kind === 'locked') return end.onFreed(() => view.release(item, this));
     const resumeAt = end.kind === 'postponed' && end.forMs > 0 ? this.#clock.now() + end.forMs : undefined;
     view.release(item, this, { isGone: end.kind === 'removed' || end.kind === 'deleted', resumeAt });

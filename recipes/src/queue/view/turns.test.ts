@@ -3,14 +3,14 @@ import type { Clock } from 'zookeeper-client-ts';
 import { Turns } from './turns.ts';
 
 /** How long a client pauses after collisions of 100 ms each, while others take an item every `gapMs`. */
-function pauseMs({ collisions, gapMs, hasWorked = true }): number {
+function pauseMs({ collisions, gapMs, hasWorked = true, takesBatches = false }): number {
   let now = 0;
   // Nothing else of the clock is used.
   const turns = new Turns({ clock: { now: () => now } as Clock, random: () => 0.999_999 }, () => 0);
   if (hasWorked) turns.onWorked(0, { takesBatches: false });
   for (let count = 0; count < collisions; count++) {
     now += 100;
-    turns.onCollision(now - 100);
+    turns.onCollision(now - 100, { takesBatches });
   }
   const startedAt = now;
   while (turns.remainingMs() > 0) if ((++now - startedAt) % gapMs === 0) turns.onTakenByOther();
@@ -29,8 +29,9 @@ it('a pause beside busy clients lasts for more items after each collision, and t
   expect([1, 2, 20].map((collisions) => pauseMs({ collisions, gapMs: 10 }))).toEqual([480, 1_920, 10_000]);
 });
 
-it("a pause before a client's first job lasts for one short turn, however often it has collided", () => {
+it("a pause before a client's first job lasts for one short turn, unless it takes batches", () => {
   expect(pauseMs({ collisions: 20, gapMs: 10, hasWorked: false })).toBeLessThanOrEqual(480);
+  expect(pauseMs({ collisions: 20, gapMs: 10, hasWorked: false, takesBatches: true })).toBe(10_000);
 });
 
 /** A client that has had an instant job, and then collides at time 1. */

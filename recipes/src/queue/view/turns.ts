@@ -6,7 +6,8 @@
  * - The pause stands still while others take items without a break. An attempt would only collide then.
  * - The pause ends when others have had their turn, which is a number of items. That number grows with each collision.
  *   So collisions become rare however many clients there are, and the client with the fewest turns comes next.
- * - That number grows only after the client's first job. Of many that start together, some would else wait for seconds.
+ * - Without batches, that number grows only after the client's first job. Of many that start together, some would else
+ *   wait for seconds.
  * - A collision wastes a whole batch. So in a long backlog, a client with batches leaves longer turns once it has had
  *   a job. Its batches resume after two successes, because the loser of the first item still takes other items.
  * - Pauses cost nothing while the queue is the bottleneck. They do when the jobs are: see `onWorked`.
@@ -132,7 +133,7 @@ export class Turns {
     this.#backoff.narrowTo(jobMs);
   }
 
-  onCollision(startedAt: number): void {
+  onCollision(startedAt: number, { takesBatches = false } = {}): void {
     this.#successesDue = this.#isCautious ? 2 : 1;
     if (startedAt < this.#widenedAt) return;
     const now = this.#client.clock.now();
@@ -148,7 +149,7 @@ export class Turns {
     this.#successes = 0;
     this.#backoff.onCollision(now - startedAt);
     if (this.#hasLongJobs) this.#shorten();
-    this.#collisions = this.#hasWorked ? this.#collisions + 1 : 1;
+    this.#collisions = this.#hasWorked || takesBatches ? this.#collisions + 1 : 1;
     this.#pause = 'due';
     this.#widenedAt = now;
     this.#changedAt = now;
