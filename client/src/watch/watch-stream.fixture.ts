@@ -1,13 +1,14 @@
 /** For the tests of watch streams: a client on a server in memory, and changes in a few words. */
 import { CuratorFramework } from '../framework/framework.ts';
+import type { Logger } from '../logger.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
 import { RetryNTimes } from '../retry.ts';
 import type { ChildrenChange, TreeChange } from './znode-change.ts';
 
 const SESSION_TIMEOUT_MS = 9000;
 
-export function build(server: FakeServer, namespace = ''): CuratorFramework {
-  return CuratorFramework.builder()
+export function build(server: FakeServer, namespace = '', logger?: Logger): CuratorFramework {
+  return CuratorFramework.builder({ logger })
     .connectString(server.connectString)
     .sessionTimeoutMs(SESSION_TIMEOUT_MS)
     .connectionTimeoutMs(3000)
@@ -22,15 +23,16 @@ export interface Setting {
   /** Of somebody else, before anything is watched. */
   readonly paths?: readonly string[];
   readonly namespace?: string;
+  readonly logger?: Logger;
   /** False: ZooKeeper 3.5. */
   readonly persistentWatches?: boolean;
 }
 
-export async function started({ paths = [], namespace, persistentWatches = true }: Setting = {}) {
+export async function started({ paths = [], namespace, logger, persistentWatches = true }: Setting = {}) {
   const server = new FakeServer();
   server.persistentWatches = persistentWatches;
   for (const path of paths) server.make(path);
-  const client = build(server, namespace).start();
+  const client = build(server, namespace, logger).start();
   await server.clock.settle();
   return { server, client };
 }

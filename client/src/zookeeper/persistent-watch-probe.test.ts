@@ -6,13 +6,15 @@ const PERSISTENT = ['child /a persistent', 'data /a persistent'];
 
 /** A client whose server has not shown yet what it can do, and a way to subscribe. */
 async function unknownServer() {
-  const { server, client } = await started({ paths: ['/a'] });
+  const warnings: string[] = [];
+  const logger = { debug: vi.fn(), info: vi.fn(), error: vi.fn(), warn: (line: string) => void warnings.push(line) };
+  const { server, client } = await started({ paths: ['/a'], logger });
   const listener = listen(inWords);
   const states: string[] = [];
   client.on('state', (state) => states.push(state));
   const subscribe = () => watch(client, '/a').data$.subscribe(listener);
   const probes = () => server.received.filter((request) => request === 'addWatch /zookeeper').length;
-  return { server, client, listener, states, subscribe, probes };
+  return { server, client, listener, states, subscribe, probes, warnings };
 }
 
 describe('a stream on a server of an unknown version', () => {
@@ -27,12 +29,39 @@ describe('a stream on a server of an unknown version', () => {
     expect([server.watches, probes()]).toEqual([PERSISTENT, 1]);
   });
 
-  it('uses a one-shot watch if the server takes no second connection', async () => {
-    const { server, listener, states, subscribe } = await unknownServer();
+  it('waits for a server that refuses the second connection for a moment', async () => {
+    const { server, subscribe, warnings } = await unknownServer();
     server.up = false;
     subscribe();
-    await server.clock.settle();
+    await server.clock.advance(500);
+    server.up = true;
+    await server.clock.advance(500);
+    expect([server.watches, warnings]).toEqual([PERSISTENT, []]);
+  });
+
+  it('uses a one-shot watch if the server goes on refusing, and a later stream gets a persistent one', async () => {
+    const { server, client, listener, states, subscribe, probes, warnings } = await unknownServer();
+    server.up = false;
+    const first = subscribe();
+    await server.clock.advance(5000);
     expect([listener.heard(), server.watches, states]).toEqual([['current /a -'], ['data /a once'], []]);
+    expect(warnings).toEqual([expect.stringContaining('zk1:2181 takes no second connection')]);
+    first.unsubscribe();
+    server.up = true;
+    await server.clock.advance(5000);
+    subscribe();
+    await server.clock.advance(60_000);
+    expect([server.watches, probes()]).toEqual([PERSISTENT, 1]);
+    await Promise.all([client.close(), server.clock.settle()]);
+  });
+
+  it('leaves no timer if the client closes between two attempts', async () => {
+    const { server, client, subscribe } = await unknownServer();
+    server.up = false;
+    subscribe();
+    await server.clock.advance(5000);
+    await Promise.all([client.close(), server.clock.settle()]);
+    expect(server.clock.timers).toBe(0);
   });
 
   it('uses a one-shot watch if the second connection stays silent', async () => {

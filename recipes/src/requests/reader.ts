@@ -145,7 +145,10 @@ const toServer = ({ watchScope }: CuratorFramework, reads: readonly MultiReadOpe
 
 async function readAll(zk: ZooKeeper, reads: readonly MultiReadOperation[]): Promise<MultiReadResult[]> {
   try {
-    if (zk.offers(OpCode.multiRead) || (await zk.findOut(OpCode.multiRead))) return await zk.multiRead(reads);
+    // A known answer costs no turn, so the reads keep their place among the caller's requests.
+    const isOffered =
+      zk.offers(OpCode.multiRead) || (zk.mayOffer(OpCode.multiRead) && (await zk.findOut(OpCode.multiRead)));
+    if (isOffered) return await zk.multiRead(reads);
   } catch (error) {
     if (!hasCode(error, 'UNIMPLEMENTED')) throw error;
   }

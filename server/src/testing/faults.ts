@@ -157,7 +157,7 @@ export class Faults {
     const isFor = (parts: RequestParts): boolean =>
       parts.some(
         ({ type, path: at }) =>
-          types.has(type) && (path === undefined ? !QUESTIONS.includes(at) : `${at}/`.startsWith(below)),
+          types.has(type) && (below === '/' ? !QUESTIONS.includes(at) : `${at}/`.startsWith(below)),
       );
     return new FaultyRequests((effect) => {
       const fault = new TestingFault(isFor, { isOnce, effect });

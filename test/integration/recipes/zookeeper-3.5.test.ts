@@ -79,10 +79,13 @@ describe.each(Object.entries(USES))('%s', (_, use) => {
   );
 });
 
-it("the question about the server's version uses up no fault that a test has prepared", async () => {
-  await using server = await TestingServer.start();
-  await using client = await connect(server.connectString, { logger, connectionStateErrorPolicy: 'standard' });
-  server.next('checkExists').refuse('NO_AUTH');
-  await firstValueFrom(watch(client, '/').children$);
-  await expect(client.zookeeper.exists('/a')).rejects.toMatchObject({ code: 'NO_AUTH' });
-});
+it.each([{}, { path: '/' }])(
+  "the question about the server's version uses up no fault that a test has prepared for %j",
+  async (where) => {
+    await using server = await TestingServer.start();
+    await using client = await connect(server.connectString, { logger, connectionStateErrorPolicy: 'standard' });
+    server.next('checkExists', where).refuse('NO_AUTH');
+    await firstValueFrom(watch(client, '/').children$);
+    await expect(client.zookeeper.exists('/a')).rejects.toMatchObject({ code: 'NO_AUTH' });
+  },
+);

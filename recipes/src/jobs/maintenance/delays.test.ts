@@ -17,7 +17,12 @@ function startDelays(rank: number, standsBy = false) {
   const fake = servers.newClient().start();
   const { clock, framework: client } = fake;
   // Like a server without multiRead and persistent watches.
-  const zookeeper = { offers: () => false, findOut: async () => false, getData: (path: string) => fake.getData(path) };
+  const zookeeper = {
+    offers: () => false,
+    mayOffer: () => false,
+    findOut: async () => false,
+    getData: (path: string) => fake.getData(path),
+  };
   Object.assign(fake, { zookeeper, retry: (call: (zk: object) => unknown) => call(zookeeper) });
   const ticket = ticketOf('a', { dueAt: clock.wallTime() + DELAY_MS, isDelayed: true });
   for (const path of [...layout.folders, layout.ticketOf('delayed', ticket)]) servers.create(path, '');
