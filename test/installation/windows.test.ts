@@ -74,6 +74,11 @@ describe.skipIf(lacksWine)('on Windows', () => {
     expect(existsSync(join(wine.project, 'zookeeperdata/version-2'))).toBe(true);
   });
 
+  it('zkserver start warns of a path with single backslashes', async () => {
+    await write(wine.project, { 'warned.cfg': `dataDir=C:\\warned\\data\r\n${ZOO_CFG}` });
+    expect(await wine.run('npx zkserver start warned.cfg')).toContain('the folder C:\\my project\\warneddata is used');
+  });
+
   it('the steps that zkserver setup prints for a trial work as they stand', async () => {
     // The ports are fixed, so each run takes an address of its own.
     const host = `127.106.${(process.pid >> 8) % 256}.${process.pid % 256}`;

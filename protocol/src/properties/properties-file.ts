@@ -71,11 +71,14 @@ export const readKey = (logical: string): string =>
 
 /**
  * The lines whose value has a backslash that was hardly meant as an escape, if the value is a path. Java's own writer
- * puts one only before `\`, `:`, `=`, `#`, `!` and a space, and in `\u0041`. No path has a tab or a line end.
+ * puts one only before `\`, `:`, `=`, `#`, `!` and a space, and in `\u0041`. Scripts also escape `/`.
  */
 export function linesWithLoneBackslash(text: string): ReadonlySet<number> {
   const found = logicalLines(text).filter(({ logical, source }) => {
-    const unescaped = split(logical).value.replace(/\\([\\:=#! ]|u[0-9a-fA-F]{4})/g, '');
+    const { value } = split(logical);
+    // Such a path is not one of Windows. A script has escaped more than it had to.
+    if (/^\\?\//.test(value)) return false;
+    const unescaped = value.replace(/\\([\\/:=#! ]|u[0-9a-fA-F]{4})/g, '');
     return unescaped.includes('\\') || ENDS_AT_DRIVE.test(source);
   });
   return new Set(found.map(({ line }) => line));

@@ -38,15 +38,12 @@ describe('a path with single backslashes', () => {
   ])('is also noticed in %s', (key) => {
     const { warnings } = parse(`${key}=C:\\zk\\a`, 'dataDir=data', 'clientPort=2181');
     expect(warnings[0]).toMatch(`zoo.cfg:1: ${key}: a single backslash`);
-    expect(warnings[0]).toMatch('[C:zka] is used');
+    expect(warnings[0]).toMatch(key === 'dataLogDir' ? 'the folder [C:zka] is used' : 'this means the file [C:zka]');
   });
 
   it.each([
     [['dataDir=C:\\zk\\', 'clientPort=2181'], /clientPort is not set\n.*the folder \[C:zkclientPort=2181\] is used/],
-    [
-      ['dataDir=a', 'dynamicConfigFile=C:\\zk\\list'],
-      /\nzoo.cfg:2: dynamicConfigFile: .*the file \[C:zklist\] is used/,
-    ],
+    [['dataDir=a', 'dynamicConfigFile=C:\\zk\\list'], /\nzoo.cfg:2: dynamicConfigFile: .*means the file \[C:zklist\]/],
     [['dataDir=C:\\users\\tom'], /zoo.cfg:1: \\u is not followed by four hex digits: in a path, write \/ or /],
   ])('is named beside the error that %j causes', (lines, message) => {
     expect(() => parse(...lines)).toThrow(message);
@@ -58,6 +55,9 @@ it.each([
   ['C:\\\\temp\\\\users', 'C:\\temp\\users'],
   ['C\\:\\\\x\\\\', 'C:\\x\\'],
   ['/a\\=b\\ c\\#d\\!e', '/a=b c#d!e'],
+  ['\\/var\\/lib', '/var/lib'],
+  ['.\\/data', './data'],
+  ['/srv/zk\\-1', '/srv/zk-1'],
   ['/donn\\u00E9es', '/données'],
   ['/var/\\\r\n  lib', '/var/lib'],
 ])('the well escaped path %j causes no warning', (written, folder) => {

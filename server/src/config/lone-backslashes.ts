@@ -16,7 +16,8 @@ export const backslashWarnings = (settings: readonly Setting[], pathOf: (setting
     const { key, place, hasLoneBackslash } = setting;
     const isFolder = FOLDER_KEY.test(key);
     if (!hasLoneBackslash || !(isFolder || FILE_KEY.test(key))) return [];
-    const used = `the ${isFolder ? 'folder' : 'file'} ${printable(pathOf(setting))} is used`;
+    const path = printable(pathOf(setting));
+    const used = isFolder ? `the folder ${path} is used` : `this means the file ${path}`;
     const ofData = isFolder ? '. If it holds data, first stop the server and move the data' : '';
     return `${place}: ${key}: a single backslash is an escape, as in Apache ZooKeeper, so ${used}: ${BACKSLASH_REMEDY}${ofData}`;
   });

@@ -164,7 +164,9 @@ describe.each(['linux', 'win32'] as const)('the shell of %s', (platform) => {
 it('setup names what cmd and PowerShell do not share', async () => {
   pretend('win32');
   const output = await zkserver('setup', '--out', '100%', 'localhost');
-  expect(output).toContain("In PowerShell, it is $env:ZKCONSOLE_ENABLED='false'");
+  expect(output).toContain(
+    "In PowerShell, it is $env:ZKCONSOLE_ENABLED='false', and in Git Bash export ZKCONSOLE_ENABLED=false\n     set ",
+  );
   expect(output).toContain('warning: your shell may expand the % in 100%');
 });
 

@@ -51,7 +51,7 @@ const WINDOWS: Shell = {
   variable: (name, value) => ({
     before: [`set ${name}=${value}`],
     prefix: '',
-    remark: `The first line is for cmd. In PowerShell, it is $env:${name}='${value}'`,
+    remark: `The first line is for cmd. In PowerShell, it is $env:${name}='${value}', and in Git Bash export ${name}=${value}`,
   }),
   nullDevice: 'NUL',
 };

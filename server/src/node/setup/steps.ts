@@ -39,7 +39,7 @@ function startHere(out: string, { hosts }: Plan): string {
   return `These steps are a trial on this machine, without backups or a start after a reboot.
 
 1. Start the members. To end one, give its zoo.cfg to "npx zkserver stop":
-${[commands([...before, ...files.flatMap(start)]), ...(remark === undefined ? [] : [`   ${remark}`])].join('\n')}
+${remark === undefined ? '' : `   ${remark}\n`}${commands([...before, ...files.flatMap(start)])}
 2. After a few seconds, check each one:
 ${commands(files.map((file) => `npx zkserver status ${file}`))}`;
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { closeSync, existsSync, mkdirSync, openSync, readSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
+import { BACKSLASH_REMEDY } from 'zookeeper-protocol-ts/internal';
 import type { ServerConfig } from '../../config/config.ts';
 import { localShell } from '../file-tools/local-shell.ts';
 import { FOREGROUND, isRegularFile, isRunning, type PidFile } from '../lock/pid-file.ts';
@@ -55,6 +56,8 @@ export async function start(source: ConfigSource): Promise<number> {
     console.error(`ZooKeeper data directory is missing at ${dataDir}: fix the path, or allow datadir.autocreate`);
     return ExitCode.DATA_FOLDER;
   }
+  // The run log has all warnings. Whoever misses this one looks for the data in the wrong folder.
+  for (const warning of configuration.warnings) if (warning.includes(BACKSLASH_REMEDY)) console.error(warning);
   process.stdout.write('Starting zookeeper ... ');
   const pidFile = pidFileIn(dataDir);
   const running = await findServer(source.file, { dataDir, pidFile });
