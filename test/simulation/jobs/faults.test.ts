@@ -15,7 +15,7 @@ import { jobLife } from './hardship/job-life.fixture.ts';
 import { followUpOf, JobChecker, LOG, QUEUE, type Task } from './job-checker.fixture.ts';
 
 const file = 'test/simulation/jobs/faults.test.ts';
-const SEEDS = 40;
+const SEEDS = 80;
 const DELAY_MS_MAX = 1_500;
 const POLICY = { attempts: 3, retryPauseMs: 150, timeoutMs: 6_000, maxCrashes: 2 };
 

@@ -197,7 +197,7 @@ describe('in every seed', seeded(), () => {
 
   it('a shared count has counted what has succeeded, and at most what nobody knows of besides', async () => {
     const covers = [...FAULTS, 'counted', 'refused', 'outcome unknown'];
-    await runSeeds({ name: 'a shared count', file, covers, seeds: 30, run: runSharedCount });
+    await runSeeds({ name: 'a shared count', file, covers, seeds: 80, run: runSharedCount });
   });
 
   it('a cached number gives out nothing twice', async () => {
