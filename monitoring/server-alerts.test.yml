@@ -250,3 +250,27 @@ tests:
             exp_annotations:
               summary: A client has connected with a certificate that ends within 14 days.
       - { alertname: ZooKeeperClientCertificateEndsSoon, eval_time: 21m, exp_alerts: [] }
+  # A backup is saved at the start, the next one fails, and the one after that succeeds.
+  - interval: 5m
+    input_series:
+      - { series: 'last_backup_timestamp_seconds{job="zookeeper"}', values: 0x575 172800x12 }
+    alert_rule_test:
+      - { alertname: ZooKeeperBackupTooOld, eval_time: 25h, exp_alerts: [] }
+      - alertname: ZooKeeperBackupTooOld
+        eval_time: 27h
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: warning }
+            exp_annotations:
+              summary: The server's newest checked backup is more than 26 hours old.
+      - { alertname: ZooKeeperBackupTooOld, eval_time: 48h30m, exp_alerts: [] }
+  - interval: 1m
+    input_series:
+      - { series: 'unrecoverable_error_count{job="zookeeper"}', values: 0x4 1x5 }
+    alert_rule_test:
+      - { alertname: ZooKeeperDataFolderGone, eval_time: 4m, exp_alerts: [] }
+      - alertname: ZooKeeperDataFolderGone
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { job: zookeeper, severity: critical }
+            exp_annotations:
+              summary: The server serves no more, and its memory may have the only copy. Don't restart it before a backup.

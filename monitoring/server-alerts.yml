@@ -10,6 +10,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Prometheus cannot scrape the server.
+      - alert: ZooKeeperDataFolderGone
+        # After any other such error, the process ends.
+        expr: unrecoverable_error_count > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The server serves no more, and its memory may have the only copy. Don't restart it before a backup.
       - alert: ZooKeeperNoQuorum
         expr: max by (job, namespace) (quorum_size) unless max by (job, namespace) (leader_uptime)
         for: 1m
@@ -108,6 +115,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Less than 20 % of a data volume is free.
+      - alert: ZooKeeperBackupTooOld
+        # For daily backups by "zkserver backup". A server on which that has never run has no such gauge.
+        expr: time() - last_backup_timestamp_seconds > 26 * 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The server's newest checked backup is more than 26 hours old.
       - alert: ZooKeeperCertificateEndsSoon
         expr: min without (port) (certificate_expiry_timestamp_seconds) - time() < 21 * 86400
         for: 5m

@@ -30,6 +30,7 @@ export type {
   TlsContextName,
   TlsReport,
 } from './ports.ts';
-export { Server, type ServerOptions } from './server.ts';
+export { Server } from './server.ts';
+export type { ServerOptions } from './server-options.ts';
 export { MemoryDisk } from './storage/memory-disk.ts';
 export { StorageError } from './storage/storage-error.ts';

@@ -154,6 +154,8 @@ export interface Disk {
    * @throws when the system refuses to tell
    */
   usedBy?(name: string): number | undefined;
+  /** @internal Whether the folder is no longer at its path. */
+  isGone?(): boolean;
 }
 
 /**
@@ -180,6 +182,8 @@ export interface DiskFile {
   /** Cuts the file, or extends it with zeros. */
   truncate(size: number, done: Done): void;
   close(): void;
+  /** @internal Whether its path now leads to another file, or to none. */
+  isGone?(): boolean;
 }
 
 export interface Random {

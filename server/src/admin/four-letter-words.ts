@@ -79,7 +79,7 @@ export function answerFourLetterWord(question: FourLetterWord, view: ServerView)
   }
   return (view.mode !== undefined && !onlyLeads(view)) || word.isAlwaysAnswered
     ? printable(word.answer(view, question), { keeps: '\n\t' })
-    : `${NOT_SERVING}\n`;
+    : `${NOT_SERVING}\n${view.stranded ? `${printable(view.stranded.reason)}\n` : ''}`;
 }
 
 /** `zkServer.sh status` needs `srvr`, and read-only clients need `isro` to find a server with a quorum. */

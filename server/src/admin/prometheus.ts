@@ -20,7 +20,7 @@ export function prometheusText(view: ServerView, { withProcess }: { readonly wit
 
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
-function linesOf(metric: Metric): string {
+export function linesOf(metric: Metric): string {
   const { name, kind } = metric;
   const head = `# HELP ${name} ${name}\n# TYPE ${name} ${kind}\n`;
   if (metric.kind !== 'summary') return `${head}${name} ${double(metric.value)}\n`;

@@ -9,7 +9,9 @@ export function whyNotReady({
   secureClientPort,
   config,
   whyDiskHangs,
+  stranded,
 }: ServerView): string | undefined {
+  if (stranded !== undefined) return stranded.reason;
   if (whyDiskHangs !== undefined) return `the disk hangs: ${whyDiskHangs}`;
   if (onlyLeads({ mode, config })) return 'this server leads, and leaderServes is no';
   if (mode !== undefined && mode !== 'read-only')

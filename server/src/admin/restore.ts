@@ -52,7 +52,8 @@ export function readBackup(file: ReadableFile, gzip: Gzip, name = 'the uploaded 
  * The restored member must win the next election. Members that have a quorum without it would keep their data.
  * @throws CommandRefusal
  */
-export function requireRestorable({ ensemble: view, config }: ServerView): void {
+export function requireRestorable({ ensemble: view, config, stranded }: ServerView): void {
+  if (stranded !== undefined) throw new CommandRefusal(409, stranded.reason);
   if (view === undefined) return;
   const { ensemble, self, leader, reign } = view;
   if (!ensemble.isVoter(self) || ensemble.weightOf(self) === 0)

@@ -16,6 +16,8 @@ import { FULL_VERSION } from './version.ts';
 export interface ServerView {
   /** @internal The disk operation that has lasted for `syncLimit` ticks, if there is one. */
   readonly whyDiskHangs?: string | undefined;
+  /** @internal Set once the server's files are gone: why it serves no more, and since when on the wall clock. */
+  readonly stranded?: { readonly reason: string; readonly sinceWallMs: Millis } | undefined;
   readonly config: ServerConfig;
   readonly machine: Machine;
   /** `standalone`, `read-only`, or the role in an ensemble; undefined while the server doesn't serve. */

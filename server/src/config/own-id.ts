@@ -16,6 +16,8 @@ export interface IdSources {
   readonly hostName?: string | undefined;
   /** The id if nothing else gives one. */
   readonly fallback?: string | undefined;
+  /** For a command that needs none of the member's own ports: without an id, any member's will do. */
+  readonly takesAnyId?: boolean;
   /** Whether a disagreement stops the start. Beside a zoo.cfg, `myid` wins as in Apache ZooKeeper. */
   readonly isStrict?: boolean;
 }
@@ -36,6 +38,8 @@ export function ownIdIn(ensemble: Ensemble, sources: IdSources): OwnId {
     ? idAt('ZOO_MY_ID', variable)
     : ofHost && { id: ofHost.id, place: `the host name ${hostName}` };
   if (myid === undefined) {
+    const [first] = sources.takesAnyId ? ensemble.members : [];
+    if (first !== undefined) return { id: first.id, place: myidFile };
     if (given !== undefined) return given;
     if (fallback !== undefined) return idAt(myidFile, fallback);
     const hosts = `${named.length === 0 ? 'no member has' : 'several members have'} the host name ${hostName}`;

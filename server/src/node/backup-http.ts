@@ -9,8 +9,10 @@ import { authorize, CommandRefusal, identify } from '../admin/backup-access.ts';
 import { BACKUP_COMMANDS, type BackupCommand } from '../admin/commands.ts';
 import { type JsonObject, toJson } from '../admin/json.ts';
 import { type Backup, readBackup, requireRestorable, UPLOAD_NAME } from '../admin/restore.ts';
+import type { ServerView } from '../admin/server-view.ts';
 import type { AdminServerConfig } from '../config/config.ts';
 import type { Millis, RunLog } from '../ports.ts';
+import { snapshotSlices } from '../storage/snapshot-writer.ts';
 import { liftDeadline } from './admin-http.ts';
 import { versionFolder } from './data-folders.ts';
 import { DATA_FILE_MODE } from './file-modes.ts';
@@ -28,6 +30,9 @@ export interface BackupHttpOptions {
   /** The subjects of the certificates that the clients' trust store covers. */
   readonly subjects: WeakMap<Socket, string>;
 }
+
+/** When a server whose files are gone stopped serving. Its backup has no later write. */
+export const STRANDED_HEADER = 'stranded_since';
 
 /** The intervals are those that Apache ZooKeeper 3.9.5 enforces by default. */
 const RULES = {
@@ -67,6 +72,7 @@ export class BackupHttp {
       identities && audit?.write({ client: { identities, remoteHost: address }, operation: command, result });
     try {
       this.#requireEnabled(command, request, response);
+      core.server.checkFolders();
       const view = core.server.view();
       const caller = { address, authorization: request.headers.authorization, subject: subjects.get(request.socket) };
       identities = identify(caller, view.config, systemHash);
@@ -114,6 +120,13 @@ export class BackupHttp {
 
   async #snapshot(query: URLSearchParams, response: ServerResponse, onDone: () => void): Promise<void> {
     const { core, admin } = this.#options;
+    const isStreamed = (query.get('streaming') ?? 'true').toLowerCase() === 'true';
+    const view = core.server.view();
+    if (view.stranded !== undefined && !isStreamed) throw new CommandRefusal(503, view.stranded.reason);
+    if (view.stranded !== undefined) {
+      const { sinceWallMs } = view.stranded;
+      return this.#limited('snapshot', () => this.#rescue(view, sinceWallMs, response, onDone));
+    }
     const { name, zxid } = await this.#limited('snapshot', () => core.takeSnapshot());
     const file = await open(this.#pathOf(name));
     try {
@@ -123,14 +136,29 @@ export class BackupHttp {
         .setHeader('last_zxid', toHex(zxid))
         .setHeader('snapshot_size', size)
         .setHeader('Cache-Control', 'no-store');
-      if ((query.get('streaming') ?? 'true').toLowerCase() !== 'true')
-        return answer(response, 200, { command: 'snapshot', error: null });
+      if (!isStreamed) return answer(response, 200, { command: 'snapshot', error: null });
       response.setTimeout(admin.idleTimeoutMs);
       response.writeHead(200, { 'Content-Type': 'application/octet-stream', 'Content-Length': size });
       await pipeline(file.createReadStream({ end: size - 1 }), response);
     } finally {
       await file.close();
     }
+  }
+
+  /** Sends the memory of a server whose files are gone. It has no folder to write to, so the size is unknown. */
+  async #rescue({ database, config }: ServerView, since: Millis, response: ServerResponse, onDone: () => void) {
+    onDone();
+    response.setTimeout(this.#options.admin.idleTimeoutMs);
+    response.writeHead(200, {
+      last_zxid: toHex(database.lastZxid),
+      [STRANDED_HEADER]: new Date(since).toISOString(),
+      'Cache-Control': 'no-store',
+      'Content-Type': 'application/octet-stream',
+    });
+    const options = { database, withDigest: config.digestEnabled, withLastZxid: config.serializeLastZxid };
+    await pipeline(function* () {
+      for (const slice of snapshotSlices(options)) yield Buffer.from(slice);
+    }, response);
   }
 
   async #restore(request: IncomingMessage, response: ServerResponse, onDone: () => void): Promise<void> {

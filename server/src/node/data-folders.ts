@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { toEpoch, toError, ZERO_ZXID } from 'zookeeper-protocol-ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { RunLog } from '../ports.ts';
-import type { ServerOptions } from '../server.ts';
+import type { ServerOptions } from '../server-options.ts';
 import { saveEpoch } from '../storage/epoch-files.ts';
 import { logsInOrder } from '../storage/log-replay.ts';
 import { snapshotsIn } from '../storage/snapshot-format.ts';

@@ -1,5 +1,5 @@
 import * as fs from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
 import type { Disk, DiskFile, Done, Space } from '../ports.ts';
 import { StorageError } from '../storage/storage-error.ts';
@@ -16,6 +16,8 @@ import { nextTick, setImmediate } from './time/real-timers.ts';
  */
 export class FileDisk implements Disk {
   readonly name: string;
+  /** Stays right if the process changes its working folder. */
+  readonly #absolute: string;
   readonly #operations: Operations;
   readonly #fileMode: number;
 
@@ -26,6 +28,7 @@ export class FileDisk implements Disk {
   constructor(folder: string, fileMode = DATA_FILE_MODE) {
     this.#fileMode = fileMode;
     this.name = folder;
+    this.#absolute = resolve(folder);
     this.#operations = new Operations(`the folder ${folder}`);
     try {
       fs.mkdirSync(folder, { recursive: true, mode: DATA_FOLDER_MODE });
@@ -81,6 +84,11 @@ export class FileDisk implements Disk {
     return fs.lstatSync(join(this.name, name)).blocks * 512;
   }
 
+  /** @internal */
+  isGone(): boolean {
+    return lookAt(this.#absolute) === 'missing';
+  }
+
   /** Another disk for the same folder, which stays open when this one is closed. */
   reopened(): FileDisk {
     return new FileDisk(this.name, this.#fileMode);
@@ -97,6 +105,17 @@ export function spaceOf(folder: string): Space | undefined {
   const { blocks, bavail, bsize } = fs.statfsSync(folder);
   return blocks === 0 ? undefined : { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
 }
+
+/** A refusal, such as a lost permission, doesn't show that anything is gone. The next use of the path reports it. */
+function lookAt(path: string): fs.Stats | 'missing' | 'unknown' {
+  try {
+    return fs.statSync(path);
+  } catch (error) {
+    return /^(ENOENT|ENOTDIR)$/.test(String(codeOf(error))) ? 'missing' : 'unknown';
+  }
+}
+
+const isSameFile = (one: fs.Stats, other: fs.Stats): boolean => one.ino === other.ino && one.dev === other.dev;
 
 /** Asks for write access first, because Windows needs it to sync. */
 function openDescriptor(path: string, mode: number, use: 'read' | undefined): number {
@@ -214,6 +233,9 @@ const ZEROS = new Uint8Array(16 * BLOCK_BYTES);
 
 class OpenFile implements DiskFile {
   readonly #path: string;
+  readonly #absolute: string;
+  /** What the path led to when the file was opened. On Windows, that may differ from what the descriptor says. */
+  readonly #found: ReturnType<typeof lookAt>;
   readonly #descriptor: number;
   #size: number;
   /** Nothing was written from here to the end of the file. */
@@ -225,6 +247,8 @@ class OpenFile implements DiskFile {
 
   constructor(path: string, descriptor: number, ofFolder: Operations) {
     this.#path = path;
+    this.#absolute = resolve(path);
+    this.#found = lookAt(path);
     this.#ofFolder = ofFolder;
     this.#operations = new Operations(path);
     this.#descriptor = descriptor;
@@ -310,6 +334,14 @@ class OpenFile implements DiskFile {
       this.#holeStart = Math.min(this.#holeStart, size);
       finished(null);
     });
+  }
+
+  isGone(): boolean {
+    if (this.#isClosed) return false;
+    const now = lookAt(this.#absolute);
+    if (typeof now === 'string' || typeof this.#found === 'string') return now === 'missing';
+    // Some file systems give an open file a new number.
+    return !isSameFile(now, this.#found) && !isSameFile(now, fs.fstatSync(this.#descriptor));
   }
 
   close(): void {

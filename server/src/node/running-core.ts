@@ -6,7 +6,8 @@ import { type Backup, installBackup, requireRestorable } from '../admin/restore.
 import { NOT_SERVING } from '../admin/server-view.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Address } from '../ports.ts';
-import { Server, type ServerOptions } from '../server.ts';
+import { Server } from '../server.ts';
+import type { ServerOptions } from '../server-options.ts';
 import { recoveryEpoch } from '../storage/identity/recovery-epoch.ts';
 import type { WrittenSnapshot } from '../storage/snapshots.ts';
 import type { DataFolders } from './data-folders.ts';

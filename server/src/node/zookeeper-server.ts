@@ -17,6 +17,7 @@ import {
   startAdminServer,
   startPrometheus,
 } from './admin-http.ts';
+import { backupMetric } from './backup/backup-note.ts';
 import { BackupHttp } from './backup-http.ts';
 import { DataFolders } from './data-folders.ts';
 import { nodeGzip } from './gzip.ts';
@@ -65,7 +66,10 @@ export class ZooKeeperServer implements AsyncDisposable {
   readonly #folders: DataFolders;
   readonly #tls: TlsContexts;
   readonly address: ServerAddress;
-  /** Resolves when the server has stopped by itself, with the reason: its disk failed, or an invariant is broken. */
+  /**
+   * Resolves when the server has stopped by itself, with the reason: its disk failed, or an invariant is broken. A server
+   * whose folder was deleted doesn't stop. It serves no more, logs why, and keeps its memory for a backup.
+   */
   readonly failed: Promise<Error>;
   #admin: HttpEndpoint | undefined;
   #handlers: HttpHandlers | undefined;
@@ -134,6 +138,8 @@ export class ZooKeeperServer implements AsyncDisposable {
         void folders.close();
         reportFailure(error);
       },
+      // `failed` stays pending, because a program that exits at it would lose the only copy.
+      onStranded: (reason) => givenLog === SILENT && process.emitWarning(`ZooKeeperServer: ${reason}`),
     });
     let address: Address;
     try {
@@ -195,7 +201,8 @@ export class ZooKeeperServer implements AsyncDisposable {
       const { tls: options, securePort } = prometheus;
       const demandedBy = 'metricsProvider.ssl.need.client.auth';
       const https = options && this.#httpsGate('prometheus', { options, allowsPlainText: false, demandedBy }, runLog);
-      const moreMetrics = ({ connections }: ServerView) => certificateMetrics(this.#tls, connections);
+      const moreMetrics = ({ connections, config }: ServerView) =>
+        certificateMetrics(this.#tls, connections) + backupMetric(config.dataDir);
       const endpoint = { ...prometheus, runLog, moreMetrics };
       this.#prometheus = await startPrometheus(endpoint, view, securePort === undefined ? https : undefined);
       runLog.info(`metrics for Prometheus on ${textOf(this.#prometheus.address)}/metrics`);

@@ -20,6 +20,7 @@ export interface ReceptionOptions {
   /** Undefined while the server has no role. */
   readonly serving: () => Serving | undefined;
   readonly isHandingOver: () => boolean;
+  readonly isStranded: () => boolean;
 }
 
 /** Takes clients in, up to their session or their four-letter word, and sends them away when a role ends. */
@@ -54,9 +55,10 @@ export class Reception {
    * vain, and then pause or give up.
    */
   admit(connection: ClientConnection, request: ConnectRequest): void {
-    const { config, isHandingOver } = this.#options;
+    const { config, isHandingOver, isStranded } = this.#options;
     const serving = this.#options.serving();
     if (isHandingOver()) this.#arrivals.push(connection);
+    else if (isStranded()) connection.close("the server's files are gone");
     else if (serving === undefined) connection.close('this server has no leader');
     else if (onlyLeads({ mode: serving.role, config })) connection.close('leaderServes is no');
     else serving.sessions.onConnectRequest(connection, request);

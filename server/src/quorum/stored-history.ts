@@ -19,7 +19,7 @@ import {
 import { LogCursor } from '../storage/log-cursor.ts';
 import { LogNote } from '../storage/log-note.ts';
 import { type Opened, type OpeningOptions, openStorage } from '../storage/opening.ts';
-import type { Recovered } from '../storage/recovery.ts';
+import { type Recovered, refuseMixedFolders } from '../storage/recovery.ts';
 import { type Gzip, snapshotsIn } from '../storage/snapshot-format.ts';
 import type { Snapshots } from '../storage/snapshots.ts';
 import { Room } from '../storage/space/room.ts';
@@ -124,9 +124,16 @@ export class StoredHistory {
     return this.#opened().log;
   }
 
+  /** The path of the open log, if that file is no longer there. */
+  lostLog(): string | undefined {
+    const name = this.#open?.log.lostFile();
+    return name && `${this.#options.logDisk.name}/${name}`;
+  }
+
   /** @param opened called once, with the result of recovery or its error */
   open(opened: (outcome: Recovered | { readonly error: Error }) => void): void {
     try {
+      refuseMixedFolders(this.#options);
       this.#note?.requireLog({ hasPeers: this.#hasPeers });
     } catch (error) {
       return opened({ error: this.#withRemedy(toError(error)) });

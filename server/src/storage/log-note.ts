@@ -16,6 +16,10 @@ export interface LogNoteOptions {
 /** The whole contents: the folder of the log. */
 export const LOG_NOTE_NAME = 'txnlog-location';
 
+/** For an operator who has changed `dataLogDir`. */
+export const howToMoveLogs = (from: string, to: string): string =>
+  `Move log.* and ${SYNCED_MARK_NAME} from ${from} to ${to}. Delete none: they have confirmed writes`;
+
 /**
  * Records where the transaction log is, to detect a log disk that is not mounted. Without the note an empty folder
  * would pass for the log of a server that has never written one, and everything since the last snapshot would be lost.
@@ -44,7 +48,9 @@ export class LogNote {
   requireLog({ hasPeers = false } = {}): void {
     const { disk, logDisk } = this.#options;
     if (!this.isLogMissing) return;
-    const what = `the transaction log is missing, which was in ${this.#read()}: is its disk mounted?`;
+    const former = this.#read();
+    const moved = former === logDisk.name ? '' : ` Or has dataLogDir changed? ${howToMoveLogs(former, logDisk.name)}.`;
+    const what = `the transaction log is missing, which was in ${former}: is its disk mounted?${moved}`;
     const way = `To start without it, and without all writes since the last snapshot, run "zkserver recover --accept-loss". Fencing tokens go back if you only remove ${disk.name}/${LOG_NOTE_NAME}`;
     throw new StorageError('LOG_MISSING', hasPeers ? what : `${what} ${way}`, { file: logDisk.name });
   }

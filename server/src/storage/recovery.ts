@@ -7,6 +7,7 @@ import { Stamp } from '../tree/stamp.ts';
 import { DIGEST_VERSION } from '../tree/tree-digest.ts';
 import type { TxnRecord } from '../txn-record.ts';
 import { memoryOf, RECENT_BYTES_MAX } from '../zab/proposal.ts';
+import { howToMoveLogs } from './log-note.ts';
 import { logsInOrder, type Replay, type Replayed, type ReplayStart, repairLogs, replayLogs } from './log-replay.ts';
 import {
   type Gzip,
@@ -266,14 +267,20 @@ const halfReplayed = (name: string, digest: SnapshotDigest, last: Zxid): Storage
     { file: name },
   );
 
-function refuseMixedFolders({ logDisk, snapshotDisk }: RecoveryOptions): void {
+/** Comes before the search for a missing log, which may only be in the wrong folder. @throws StorageError */
+export function refuseMixedFolders({ logDisk, snapshotDisk }: Pick<RecoveryOptions, 'logDisk' | 'snapshotDisk'>): void {
   if (logDisk === snapshotDisk) return;
   const [log] = logsInOrder(snapshotDisk.list());
   const [snapshot] = snapshotsIn(logDisk.list());
   const wrong = (file: string, what: string): StorageError => new StorageError('FOLDERS_MIXED', what, { file });
-  if (log !== undefined) throw wrong(`${snapshotDisk.name}/${log}`, 'a log in the folder of the snapshots (dataDir)');
-  if (snapshot !== undefined)
-    throw wrong(`${logDisk.name}/${snapshot.name}`, 'a snapshot in the folder of the logs (dataLogDir)');
+  if (log !== undefined) {
+    const remedy = howToMoveLogs(snapshotDisk.name, logDisk.name);
+    throw wrong(`${snapshotDisk.name}/${log}`, `a log in the folder of the snapshots (dataDir). ${remedy}`);
+  }
+  if (snapshot !== undefined) {
+    const remedy = `Move snapshot.* from ${logDisk.name} to ${snapshotDisk.name}. Delete none: the logs may need them`;
+    throw wrong(`${logDisk.name}/${snapshot.name}`, `a snapshot in the folder of the logs (dataLogDir). ${remedy}`);
+  }
 }
 
 function repair({ logDisk, snapshotDisk }: RecoveryOptions, recovered: Recovered, done: Done): void {

@@ -56,7 +56,7 @@ export class SnapshotWriter {
     this.#options = options;
     this.zxid = options.database.lastZxid;
     this.name = snapshotName(this.zxid, options.compressor.kind);
-    this.#slices = slicesOf(options);
+    this.#slices = snapshotSlices(options);
   }
 
   /** The bytes written to the file so far, after any compression. */
@@ -138,8 +138,13 @@ export class SnapshotWriter {
   }
 }
 
-/** The bytes of the file. This call fixes the state that the snapshot shows. Slices are produced on demand. */
-function slicesOf(options: SnapshotWriterOptions): Generator<Uint8Array, void, void> {
+/**
+ * The bytes of the file. This call fixes the state that the snapshot shows. Slices are produced on demand, and each may
+ * reuse the memory of the last.
+ */
+export function snapshotSlices(
+  options: Omit<SnapshotWriterOptions, 'disk' | 'compressor'>,
+): Generator<Uint8Array, void, void> {
   const { database, withDigest, withLastZxid, sliceBytes = SLICE_BYTES_DEFAULT } = options;
   const { lastZxid } = database;
   const { digest } = database.tree;

@@ -107,6 +107,9 @@ export class TxnLog {
   #markedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The open file; undefined before the first group. Between groups all of it is synced. */
   #file: DiskFile | undefined;
+  #fileName = '';
+  /** From the first write of a group to the end of its sync. */
+  #isFileBusy = false;
   /** Where the next write goes. */
   #position = 0;
   /** The size of the file with its padding. */
@@ -169,6 +172,14 @@ export class TxnLog {
     return 2 * this.#room.fileBytes;
   }
 
+  /**
+   * The name of the open file, if that is no longer at its path. It is not asked during a write, because a network file
+   * system would answer only after that.
+   */
+  lostFile(): string | undefined {
+    return !this.#isFileBusy && this.#file?.isGone?.() ? this.#fileName : undefined;
+  }
+
   /** Copies a batch for the next {@link flush}. */
   append(batch: Batch): void {
     if (this.#state.kind === 'failed') return;
@@ -220,6 +231,11 @@ export class TxnLog {
     }
   }
 
+  /** Closes the files without another write, and reports `error` as the log's failure. */
+  abandon(error: Error): void {
+    this.#fail(error);
+  }
+
   /** Turns the appended entries into a group, which goes into one file. */
   #seal(): void {
     if (this.#writer.length === 0) return;
@@ -262,6 +278,7 @@ export class TxnLog {
     } catch (error) {
       return this.#fail(toError(error, `${name} can't be opened`));
     }
+    this.#fileName = name;
     this.#position = 0;
     // Apache ZooKeeper pads after the header, so a new file has 16 bytes plus one allocation.
     this.#fileBytes = LOG_HEADER_BYTES;
@@ -304,6 +321,7 @@ export class TxnLog {
 
   #write(group: Group): void {
     this.#advanceMark();
+    this.#isFileBusy = true;
     this.#open().write(
       this.#position,
       group.bytes,
@@ -344,6 +362,7 @@ export class TxnLog {
   #complete(group: Group): void {
     assert(group.lastZxid > this.#lastSynced, 'LOG-3: synced zxids rise');
     assert(group.lastZxid <= this.#lastAppended, 'LOG-3: synced beyond what was appended');
+    this.#isFileBusy = false;
     group.writer.rewind(0);
     if (group.bytes.length <= SPARE_BYTES_MAX) this.#spare = group.writer;
     this.#lastSynced = group.lastZxid;

@@ -11,6 +11,8 @@ async function prepare() {
   const port = await freePort();
   const server = await ConfiguredServer.alone(
     ...[`admin.serverPort=${port}`, 'admin.snapshot.enabled=true', 'admin.rateLimiterIntervalInMS=0'],
+    ...['metricsProvider.httpHost=127.0.0.1', 'metricsProvider.httpPort=0'],
+    'metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
     'DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=',
   );
   await (await (await server.start()).connect()).create('/saved');
@@ -43,6 +45,37 @@ it('backup removes only its own old files, and keeps the new one if the clock ha
   const saved = async (keep) => /^0 saved (.*): /.exec(await backup(keep))[1];
   expect([first, await saved('3'), future, foreign]).toEqual(list());
   expect([await saved('1'), foreign]).toEqual(list());
+});
+
+async function gaugeOf({ running }: ConfiguredServer) {
+  const page = await (await fetch(`http://127.0.0.1:${running.prometheusAddress?.port}/metrics`)).text();
+  return page.match(/(?<=^last_backup_timestamp_seconds ).*/gm)?.map(Number);
+}
+const secondsOf = (file: string) =>
+  Date.parse(file.replace(/.*backup-(....)(..)(..T..)(..)(..).*/, '$1-$2-$3:$4:$5Z')) / 1000;
+
+it('the gauge has the time of the newest checked backup, also after a restart', async () => {
+  const { server, first } = await prepare();
+  expect(await gaugeOf(await server.start())).toEqual([secondsOf(first)]);
+});
+
+it('the gauge is missing until a backup is tried, and is 0 until one succeeds', async () => {
+  const { server, login, backup } = await prepare();
+  fs.rmSync(join(server.dataDir, 'last-backup'));
+  expect(await gaugeOf(server)).toBeUndefined();
+  fs.writeFileSync(login, 'super:wrong');
+  expect([(await backup())[0], await gaugeOf(server)]).toEqual(['1', [0]]);
+  fs.writeFileSync(login, 'super:test');
+  const [, file] = /^0 saved (.*): /.exec(await backup());
+  expect(await gaugeOf(server)).toEqual([secondsOf(file)]);
+});
+
+it('backup succeeds with a warning if it cannot write its note', async () => {
+  const { server, backup, list } = await prepare();
+  fs.mkdirSync(join(server.dataDir, 'last-backup.tmp'));
+  const said = await backup();
+  expect(said).toMatch(/^0 saved .*\nwarning: .*last-backup can't be written/);
+  expect(list()).toEqual([/^0 saved (.*): /.exec(said)[1]]);
 });
 
 /** Puts another program on the AdminServer's port. */
@@ -88,9 +121,11 @@ it.each([
   ],
 ])('backup fails, and keeps the earlier one, if %s', async (_, harm, message) => {
   const scene = await prepare();
+  const note = () => fs.readFileSync(join(scene.server.dataDir, 'last-backup'), 'utf8');
+  const noted = note();
   await harm(scene);
   expect(await scene.backup()).toMatch(new RegExp(`^1 .*${message}`));
-  expect(scene.list()).toEqual([scene.first]);
+  expect([scene.list(), note()]).toEqual([[scene.first], noted]);
 });
 
 it('backup refuses to keep none', async () => {

@@ -92,6 +92,37 @@ async function tryToRecover(scene: Scene, ...flags: string[]): Promise<void> {
   await rejoin(scene, said);
 }
 
+/** The member has run with its log in `from`, and is then told to keep it in `to`. It follows the error. */
+const afterMoveOfLog = (from: string, to: string) => async (scene: Scene) => {
+  const { hurt } = scene;
+  const keepLogIn = (name: string) =>
+    fs.writeFileSync(
+      hurt.zooCfg,
+      fs.readFileSync(hurt.zooCfg, 'utf8').replace(/^dataLogDir=.*/m, `dataLogDir=${join(hurt.folder, name)}`),
+    );
+  const moveAsTold = async (name: string) => {
+    keepLogIn(name);
+    moveAsIn(await hurt.start().then(() => 'it has started', String));
+    // Without a leader, it has only its own files.
+    await Promise.all(scene.others.map((server) => server.stop()));
+    hurt.lines.length = 0;
+    await hurt.start();
+    expect(hurt.lines.join('\n')).toMatch(/recovered .* transactions from [1-9]\d* logs/);
+    await hurt.stop();
+    for (const server of scene.others) await server.start();
+  };
+  if (from !== 'log') await moveAsTold(from);
+  await moveAsTold(to);
+};
+
+function moveAsIn(message: string): void {
+  const [, what, from, to] =
+    /Move (.*?) from (\S+) to (\S+)\. Delete none/.exec(message) ?? expect.unreachable(message);
+  const prefixes = what.split(' and ').map((pattern) => pattern.replace('*', ''));
+  for (const name of fs.readdirSync(from))
+    if (prefixes.some((prefix) => name.startsWith(prefix))) fs.renameSync(join(from, name), join(to, name));
+}
+
 const linesOf = ({ zooCfg }: ConfiguredServer) => fs.readFileSync(zooCfg, 'utf8').match(/^server\..*/gm);
 
 interface Deletion {
@@ -141,6 +172,33 @@ const DELETIONS: readonly Deletion[] = [
     name: 'all snapshots are damaged',
     sources: ['quorum/stored-history.ts'],
     follow: afterDamage((server) => filesOf(server, 'snapshot.').map((file) => fs.truncateSync(file, 40))),
+  },
+  ...[
+    ['gets a disk of its own', 'data', 'log'],
+    ['gets another disk', 'log', 'other'],
+    ['returns to dataDir', 'log', 'data'],
+  ].map(([what, from, to]) => ({
+    name: `the log ${what}`,
+    sources: ['storage/log-note.ts'],
+    follow: afterMoveOfLog(from, to),
+  })),
+  {
+    name: 'snapshots lie in the folder of the log',
+    sources: ['storage/recovery.ts'],
+    async follow({ hurt }) {
+      for (const file of filesOf(hurt, 'snapshot.')) fs.renameSync(file, file.replace(hurt.dataDir, hurt.dataLogDir));
+      moveAsIn(await hurt.start().then(() => 'it has started', String));
+    },
+  },
+  {
+    name: 'the folders of a running member are emptied',
+    sources: ['storage/health/folder-watch.ts'],
+    async follow({ hurt, others }) {
+      await (await hurt.start()).connect();
+      emptyFolders(hurt);
+      await untilLogged(hurt, 'save that with "zkserver backup"');
+      for (const server of others) await server.connect();
+    },
   },
   ...[[], ['--accept-loss'], ['--token-floor', '0']].map((flags) => ({
     name: `zkserver recover ${flags.join(' ')} is run`,
@@ -294,7 +352,7 @@ it('zkserver recover takes members with different ids for no quorum', async () =
 
 it('the server has no such advice or command that is not on the list', () => {
   const advises =
-    /HOW_TO_REJOIN|"zkserver (recover|cleanup)|use --force|\b(empty|delete|remove|move(?! them into)) (the|its|their|them|all)\b[^'"`\n]*(folder|files|need)/i;
+    /HOW_TO_REJOIN|"zkserver (recover|cleanup|backup)|use --force|Delete none|\b(empty|delete|remove|move(?! them into)) (the|its|their|them|all)\b[^'"`\n]*(folder|files|need)/i;
   const deletes = /\b(installBackup|removeHistory|removeObsolete)\b/;
   const sources = fs
     .readdirSync(toFile('server/src'), { recursive: true, encoding: 'utf8' })

@@ -13,6 +13,7 @@ import {
   ZooKeeperServer,
   type ZooKeeperServerOptions,
 } from 'zookeeper-server-ts';
+import { noteBackup } from '../../../server/src/node/backup/backup-note.ts';
 import { TextRunLog } from '../../../server/src/node/run-log.ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';
@@ -165,6 +166,13 @@ const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
     await server.failed;
     expect(await ready(server)).toBe('503 not ready: the server has stopped');
   },
+  'The data folder is gone': async () => {
+    const server = await start(['tickTime=100']);
+    expect(await metric(server, 'unrecoverable_error_count')).toBe(0);
+    rmSync(join(folder, '1'), { recursive: true });
+    await expect.poll(() => ready(server)).toContain('See "The data folder is gone" in the manual');
+    expect(await metric(server, 'unrecoverable_error_count')).toBe(1);
+  },
   'Writes are slow': async () => {
     const server = await start(['fsync.warningthresholdms=0']);
     await RawConnection.withSession(server.address.port);
@@ -218,7 +226,7 @@ test.for(symptoms)('$title', async ({ title, lines }, context) => {
 });
 
 test('an ensemble counts its work, in the metrics of the public dashboard and of the shipped alerts', async () => {
-  const { leader, follower } = await startEnsemble();
+  const { leader, follower, idOf } = await startEnsemble();
   await using client = await connect(follower.connectString);
   await client.create('/app', { data: 'hello' });
   await client.getData('/app');
@@ -231,6 +239,7 @@ test('an ensemble counts its work, in the metrics of the public dashboard and of
     expect([await metric(leader, name), await metric(follower, name)], name).toEqual([0, 2]);
   }
   expect((await metric(leader, 'diff_count')) + (await metric(leader, 'snap_count'))).toBeGreaterThanOrEqual(2);
+  noteBackup(join(folder, `${idOf(leader)}`), Date.now());
   const pages = `${await metrics(leader)}\n${await metrics(follower)}`;
   expect(pages).toContain('write_per_namespace_sum{key="app",} 9.0');
   expect(pages).toContain('read_per_namespace_sum{key="app",} 77.0');

@@ -162,6 +162,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'connection',
     'quorum tls',
     'pipeline',
+    'server-options',
     'server',
     'node',
     'index internal testing zkserver',

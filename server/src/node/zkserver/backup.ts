@@ -5,10 +5,12 @@ import { get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { decodeConfig, printable, toError, toHex } from 'zookeeper-protocol-ts';
+import { codeOf, decodeConfig, printable, toError, toHex } from 'zookeeper-protocol-ts';
 import { readBackup } from '../../admin/restore.ts';
 import { isAnyAddress, type ServerConfig } from '../../config/config.ts';
-import { type Done, textOf } from '../../ports.ts';
+import { type Done, type Millis, textOf } from '../../ports.ts';
+import { backupNoteIn, noteBackup, noteFailedBackup } from '../backup/backup-note.ts';
+import { STRANDED_HEADER } from '../backup-http.ts';
 import { versionFolder } from '../data-folders.ts';
 import { FileDisk, spaceOf } from '../file-disk.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
@@ -46,28 +48,64 @@ export async function backup(words: readonly string[]): Promise<void> {
   if (!folder || !login || positionals.length > 1) throw new ToolError(USAGE);
   if (!/^[1-9]\d*$/.test(keep)) throw new ToolError(`--keep must be a whole number above 0, and is "${keep}"`);
   const source = findExistingConfig({ ...flags, name: positionals[0] }, { keepsDefaultData: true });
-  const { config } = await readConfig(source, { skipsSasl: true });
+  // The folder that has `myid` may be gone.
+  const { config } = await readConfig(source, { skipsSasl: true, takesAnyId: true });
+  const saved = await saveInto(folder, config, login).catch((error) => {
+    tellServer(config, () => noteFailedBackup(config.dataDir));
+    throw error;
+  });
+  if (!saved.isRescue) tellServer(config, () => noteBackup(config.dataDir, saved.wallMs));
+  // The new one is not among these, so it stays even if the clock has gone back.
+  const newestFirst = saved.earlier.sort().reverse();
+  for (const name of newestFirst.slice(Number(keep) - 1)) {
+    rmSync(join(folder, name), { force: true });
+    console.log(`removed ${join(folder, name)}`);
+  }
+}
+
+interface Saved {
+  /** The time in its name. */
+  readonly wallMs: Millis;
+  /** It comes from the memory of a server whose files are gone. */
+  readonly isRescue: boolean;
+  /** The other backups in the folder. */
+  readonly earlier: string[];
+}
+
+async function saveInto(folder: string, config: ServerConfig, login: string): Promise<Saved> {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const earlier = readdirSync(folder).filter((name) => OWN_NAME.test(name));
-  for (const name of earlier) if (name.endsWith(UNCHECKED)) rmSync(join(folder, name), { force: true });
+  const found = readdirSync(folder).filter((name) => OWN_NAME.test(name));
+  for (const name of found) if (name.endsWith(UNCHECKED)) rmSync(join(folder, name), { force: true });
   const response = await requestSnapshot(config, readLogin(login));
+  // Named after the end of its data, a rescue neither passes for a newer backup, nor pushes one out each day.
+  const strandedAt = Date.parse(String(response.headers[STRANDED_HEADER]));
+  const isRescue = !Number.isNaN(strandedAt);
+  const wallMs = isRescue ? strandedAt : Date.now();
+  const time = new Date(wallMs).toISOString();
+  const name = `backup-${time.replace(/[-:]/g, '')}`;
   try {
     requireRoom(folder, Number(response.headers['content-length']), config);
-    await save(response, join(folder, `backup-${new Date().toISOString().replace(/[-:]/g, '')}`));
+    await save(response, join(folder, name));
   } catch (error) {
     throw new ToolError(`there is no new backup in ${folder}: ${printable(toError(error).message)}`);
   } finally {
     response.destroy();
   }
   await promisify((done: Done) => new FileDisk(folder).syncDirectory(done))();
-  // The new one is not among these, so it stays even if the clock has gone back.
-  const newestFirst = earlier
-    .filter((name) => !name.endsWith(UNCHECKED))
-    .sort()
-    .reverse();
-  for (const name of newestFirst.slice(Number(keep) - 1)) {
-    rmSync(join(folder, name), { force: true });
-    console.log(`removed ${join(folder, name)}`);
+  if (isRescue)
+    console.error(`warning: the server's files are gone, and it has not served since ${time}. This is its memory`);
+  return { wallMs, isRescue, earlier: found.filter((each) => each !== name && !each.endsWith(UNCHECKED)) };
+}
+
+/** A backup is good without its note. */
+function tellServer({ dataDir, prometheus }: ServerConfig, note: () => void): void {
+  if (prometheus === undefined) return;
+  try {
+    note();
+  } catch (error) {
+    console.error(
+      `warning: the server's metrics won't show this run, because ${backupNoteIn(dataDir)} can't be written: ${codeOf(error)}`,
+    );
   }
 }
 

@@ -15,7 +15,7 @@ import { asideNotice } from '../../storage/history-change.ts';
 import { EPOCH_MAX, recoveryEpoch } from '../../storage/identity/recovery-epoch.ts';
 import { LogNote } from '../../storage/log-note.ts';
 import { logsInOrder } from '../../storage/log-replay.ts';
-import { readHistory } from '../../storage/recovery.ts';
+import { readHistory, refuseMixedFolders } from '../../storage/recovery.ts';
 import { snapshotsIn } from '../../storage/snapshot-format.ts';
 import { StorageError } from '../../storage/storage-error.ts';
 import { DataFolders, versionFolder } from '../data-folders.ts';
@@ -103,9 +103,14 @@ async function install(data: Backup, { disks, config, members: list, floor }: In
   if (hasFiles) console.log(asideNotice(disks, makeZxid(epoch, 1)));
   console.log(`recovered ${data.tree.nodeCount} znodes; new fencing tokens are above ${makeZxid(epoch, 1)}`);
   if (members === undefined) return;
+  console.log(OLD_HOSTS);
   console.log(`the members are: ${inOneLine(members.text)}`);
   if ([...members.members].length > 1) console.log(nextSteps(members));
 }
+
+/** They stay out only while they can reach a recovered member. */
+const OLD_HOSTS =
+  'take every host that is no longer a member out of every connect string: a quorum of former members may serve the old data';
 
 /** Empty members that are a quorum by themselves would begin an ensemble without the data. */
 function nextSteps({ voters }: Ensemble): string {
@@ -178,6 +183,7 @@ function readOwn(disks: Disks, config: ServerConfig, flags: { readonly 'accept-l
     ? (error: Error) => runLog.warn(`later writes are lost: ${error.message}`)
     : undefined;
   try {
+    refuseMixedFolders(disks);
     const note = disk && new LogNote({ disk, logDisk, runLog, isLogApart: logDisk !== snapshotDisk });
     if (onLoss === undefined) note?.requireLog();
     else if (note?.isLogMissing) onLoss(new Error(`${logDisk.name} has no log`));
@@ -185,7 +191,8 @@ function readOwn(disks: Disks, config: ServerConfig, flags: { readonly 'accept-l
     const { database } = readHistory({ ...disks, ...options, onLoss });
     return database;
   } catch (error) {
-    if (!(error instanceof StorageError)) throw error;
+    // Files in the wrong folder have a remedy that loses nothing.
+    if (!(error instanceof StorageError) || error.code === 'FOLDERS_MIXED') throw error;
     throw new ToolError(
       `${error.message}\nName a backup with --from${onLoss ? '' : ', or keep what is intact with --accept-loss'}`,
     );

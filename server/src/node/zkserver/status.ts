@@ -18,6 +18,8 @@ import { type ConfigSource, pidFileIn, readConfig } from './zoo-cfg-file.ts';
 /** A server that doesn't answer within this time counts as not running. */
 const PATIENCE_MS = 10_000;
 
+const PROBABLE_REASON = 'It probably has no quorum: see its log.';
+
 /** Asks the server for its role, and prints it as `zkServer.sh status` does. @returns the exit code */
 export async function status(source: ConfigSource): Promise<number> {
   const { config: configured } = await readConfig(source, { skipsSasl: true });
@@ -35,8 +37,9 @@ export async function status(source: ConfigSource): Promise<number> {
   const mode = modeIn(answer);
   console.log(mode ?? `Error contacting service. ${answer.problem ?? 'It is probably not running.'}`);
   // Without a quorum, the standard output stays that of zkServer.sh.
-  if (answer.text.includes(NOT_SERVING))
-    console.error('The server answers, but serves no clients. It probably has no quorum: see its log.');
+  const reason = answer.text.split(NOT_SERVING)[1]?.trim();
+  if (reason !== undefined)
+    console.error(`The server answers, but serves no clients. ${printable(reason) || PROBABLE_REASON}`);
   if (mode === undefined && server !== undefined) console.log(`${dataDir} is in use by ${server.description}.`);
   if (mode !== undefined && server === undefined) {
     console.error(`No known process uses ${dataDir}: this may be the answer of another server.`);

@@ -9,6 +9,7 @@ import {
   settingVariablesIn,
   textOfSettings,
 } from '../../config/image-variables.ts';
+import type { IdSources } from '../../config/own-id.ts';
 import type { HeapFlag } from '../../config/scripts/start-scripts.ts';
 import { badSetting, type Setting, settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
 import {
@@ -40,21 +41,26 @@ export interface Configuration extends ParsedZooCfg {
   readonly heapFlags: readonly HeapFlag[];
 }
 
+type ReadOptions = Pick<ZooCfgOptions, 'skipsSasl'> & Pick<IdSources, 'takesAnyId'>;
+
 /** The name of the source in messages, if there is no file. */
 export const ENVIRONMENT = 'the environment';
 
 /** Reads the settings, and the Java properties of the environment and of the scripts. @throws ConfigError */
-export async function readConfig(source: ConfigSource, { skipsSasl = false } = {}): Promise<Configuration> {
+export async function readConfig(source: ConfigSource, options: ReadOptions = {}): Promise<Configuration> {
   const { file, flags, warnings = [] } = source;
-  const parsed = await (file === undefined ? readEnvironment(flags, { skipsSasl }) : readZooCfg(file, { skipsSasl }));
+  const parsed = await (file === undefined ? readEnvironment(flags, options) : readZooCfg(file, options));
   return { ...parsed, warnings: [...warnings, ...parsed.warnings] };
 }
 
 /** @throws ConfigError */
-export async function readZooCfg(file: string, { skipsSasl = false } = {}): Promise<Configuration> {
+export async function readZooCfg(
+  file: string,
+  { skipsSasl = false, takesAnyId = false }: ReadOptions = {},
+): Promise<Configuration> {
   const { text, settings, folders } = readSettings(file);
   const parsed = await parse(
-    { zooCfg: file, text, settings, idSources: idSourcesOf },
+    { zooCfg: file, text, settings, idSources: (dataDir) => ({ ...idSourcesOf(dataDir), takesAnyId }) },
     { skipsSasl, chooseFolder: (key, name) => folders.choose(key, name) },
   );
   if (parsed.places.has('dynamicConfigFile') && !parsed.config.reconfigEnabled) requireNoChange(file);
@@ -70,11 +76,14 @@ export async function readZooCfg(file: string, { skipsSasl = false } = {}): Prom
   };
 }
 
-async function readEnvironment(flags: KeyFlags, options: { readonly skipsSasl: boolean }): Promise<Configuration> {
+async function readEnvironment(
+  flags: KeyFlags,
+  { skipsSasl = false, takesAnyId = false }: ReadOptions,
+): Promise<Configuration> {
   const settings = settingsOfEnvironment(process.env, flags);
   const fallback = settings.some(({ key, place }) => key === 'server.1' && place === BY_DEFAULT) ? '1' : undefined;
-  const idSources = (dataDir: string) => ({ ...idSourcesOf(dataDir), fallback, isStrict: true });
-  const parsed = await parse({ zooCfg: undefined, text: textOfSettings(settings), settings, idSources }, options);
+  const idSources = (dataDir: string) => ({ ...idSourcesOf(dataDir), fallback, takesAnyId, isStrict: true });
+  const parsed = await parse({ zooCfg: undefined, text: textOfSettings(settings), settings, idSources }, { skipsSasl });
   const { config, places } = parsed;
   if (config.admin === undefined) return parsed;
   // Somebody who has configured nothing gets the console, but no second port that other machines can reach.

@@ -91,6 +91,7 @@ export class DiskWatch {
       sync: (done) => file.sync(timed('sync', done)),
       truncate: (size, done) => file.truncate(size, timed('write', done)),
       close: () => file.close(),
+      isGone: () => file.isGone?.() ?? false,
     });
     return {
       name: disk.name,

@@ -1,0 +1,45 @@
+/** How the server learns of its backups: another process checks them, and the time must outlast a restart. */
+import { closeSync, existsSync, fchmodSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { linesOf } from '../../admin/prometheus.ts';
+import type { Millis } from '../../ports.ts';
+
+/** Has one line: the time of the newest checked backup, as in 2026-03-02T04:00:00.000Z. */
+export const backupNoteIn = (dataDir: string): string => join(dataDir, 'last-backup');
+
+/** @throws Error with a system code */
+export function noteBackup(dataDir: string, wallMs: Millis): void {
+  const note = backupNoteIn(dataDir);
+  const unfinished = `${note}.tmp`;
+  rmSync(unfinished, { force: true });
+  const descriptor = openSync(unfinished, 'wx');
+  try {
+    // The server must be able to read what root has written, whatever the umask.
+    fchmodSync(descriptor, 0o644);
+    writeFileSync(descriptor, `${new Date(wallMs).toISOString()}\n`);
+  } finally {
+    closeSync(descriptor);
+  }
+  renameSync(unfinished, note);
+}
+
+/** Backups that fail from the first day on need a time too, or no alert would see them. @throws Error with a system code */
+export function noteFailedBackup(dataDir: string): void {
+  if (!existsSync(backupNoteIn(dataDir))) noteBackup(dataDir, 0);
+}
+
+/** As Prometheus text. A server on which `zkserver backup` has never run has no such gauge. */
+export function backupMetric(dataDir: string): string {
+  const note = backupNoteIn(dataDir);
+  if (!existsSync(note)) return '';
+  return linesOf({ kind: 'gauge', name: 'last_backup_timestamp_seconds', value: Math.floor(timeIn(note) / 1000) });
+}
+
+/** A note that can't be read proves no backup. */
+function timeIn(note: string): Millis {
+  try {
+    return Date.parse(readFileSync(note, 'utf8').trim()) || 0;
+  } catch {
+    return 0;
+  }
+}
