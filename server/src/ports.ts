@@ -93,6 +93,12 @@ export interface ListenHandler {
   onStream(stream: Stream): StreamHandler | undefined;
 }
 
+/** Listens on a port between servers. */
+export interface PeerListenHandler extends ListenHandler {
+  /** Like `onStream`, for a peer whose trusted certificate names no member. Without it, such a stream is closed. */
+  readonly onUnlisted?: ListenHandler['onStream'] | undefined;
+}
+
 export interface Closeable {
   /** Stops listening. Established streams stay open. May be called twice. */
   close(): void;

@@ -2,6 +2,7 @@ import { FrameReader, MarshallingError, type ServerId, toServerId } from 'zookee
 import type { ServerConfig } from '../config/config.ts';
 import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
 import { REPEAT_MS_MAX } from '../election/fast-leader-election.ts';
+import { type Notification, writeNotification } from '../election/notification.ts';
 import { addressesOf, type Ensemble } from '../ensemble.ts';
 import {
   type Address,
@@ -17,6 +18,7 @@ import { dialServer } from './dial-server.ts';
 import { type ElectionGreeting, readGreeting, writeGreeting } from './election-greeting.ts';
 import type { QuorumAuthentication } from './quorum-authentication.ts';
 import { Reachability } from './reachability.ts';
+import { UnlistedCallers } from './unlisted-callers.ts';
 
 export const MESSAGE_BYTES_MAX = 512 * 1024;
 /** A connection with more unread bytes is closed. A notification takes a few hundred. */
@@ -45,6 +47,8 @@ export interface ElectionConnectionsOptions extends MultiAddressSettings {
   readonly onMessage: (from: ServerId, bytes: Uint8Array) => void;
   /** The connection to `server` was lost or can't be made. */
   readonly onUnreachable: (server: ServerId) => void;
+  /** For {@link ElectionConnections.unlisted}. */
+  readonly rollCallAnswer?: () => Notification | undefined;
 }
 
 /** A server that has not called back within this time is reported as unable to. */
@@ -64,6 +68,8 @@ const SILENT_MS_MAX = 2 * REPEAT_MS_MAX;
  * Only an election sends repeatedly, so idle connections stay.
  */
 export class ElectionConnections {
+  /** Takes the connections of trusted peers whose hosts are not listed. They never become a {@link Peer}. */
+  readonly unlisted: UnlistedCallers;
   readonly #options: ElectionConnectionsOptions;
   readonly #peers = new Map<ServerId, Peer>();
   readonly #handshakes: HandshakeDeadlines<IncomingStream>;
@@ -79,14 +85,20 @@ export class ElectionConnections {
     this.#self = greetingIdOf(options);
     this.#handshakes = new HandshakeDeadlines(options.silenceMsMax);
     this.#reachability = new Reachability(options.runLog);
+    const answer = (): Uint8Array | undefined => {
+      const notification = options.rollCallAnswer?.();
+      return notification && framed(writeNotification(notification));
+    };
+    this.unlisted = new UnlistedCallers({ ...options, answer });
   }
 
   nextDeadline(): Millis {
-    return Math.min(this.#handshakes.nextDeadline(), this.#reachability.nextDeadline());
+    return Math.min(this.#handshakes.nextDeadline(), this.#reachability.nextDeadline(), this.unlisted.nextDeadline());
   }
 
   wake(now: Millis): void {
     this.#reachability.wake(now);
+    this.unlisted.wake(now);
     for (const stream of this.#handshakes.takeOverdue(now)) {
       this.#options.runLog.warn(`${stream.remote} did not identify itself on the election port in time`);
       stream.close();
@@ -133,6 +145,7 @@ export class ElectionConnections {
 
   close(): void {
     this.#isClosed = true;
+    this.unlisted.close();
     for (const { stream } of this.#peers.values()) stream?.close();
     for (const stream of this.#handshakes.takeOverdue(Number.POSITIVE_INFINITY)) stream.close();
   }

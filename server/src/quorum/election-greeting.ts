@@ -20,6 +20,11 @@ export interface ElectionGreeting {
   readonly port: number | undefined;
 }
 
+/** A roll call greets with this number plus 32 random bits: no member has one, and no server calls a larger number back. */
+export const CALLER_MIN = 2 ** 52;
+
+export const announcesRollCall = ({ id }: ElectionGreeting): boolean => id >= CALLER_MIN && id < CALLER_MIN + 2 ** 32;
+
 export function writeGreeting(self: ServerId, addresses: readonly Address[], { all }: { all: boolean }): Uint8Array {
   const writer = new JuteWriter(64);
   writer.writeLong(all ? ALL_ADDRESSES : ONE_ADDRESS);

@@ -1,5 +1,14 @@
 import { addressesOf, type Member } from '../ensemble.ts';
-import type { Address, Closeable, Millis, Network, RunLog, Stream, StreamHandler } from '../ports.ts';
+import type {
+  Address,
+  Closeable,
+  Millis,
+  Network,
+  PeerListenHandler,
+  RunLog,
+  Stream,
+  StreamHandler,
+} from '../ports.ts';
 
 /** How the ports for other servers are opened. */
 export interface PeerPortSettings {
@@ -26,6 +35,8 @@ export interface PeerPortsOptions {
   readonly onObserver: (stream: Stream) => StreamHandler | undefined;
   /** Accepts a connection on the election port. */
   readonly onVoter: (stream: Stream) => StreamHandler | undefined;
+  /** Accepts a connection on the election port whose certificate names no member. The other ports close it. */
+  readonly onUnlisted?: PeerListenHandler['onUnlisted'];
 }
 
 /** The pause between two tries. */
@@ -112,10 +123,10 @@ export class PeerPorts {
   }
 
   #try(door: Door): void {
-    const { network, runLog, onLearner, onVoter, onObserver } = this.#options;
+    const { network, runLog, onLearner, onVoter, onObserver, onUnlisted } = this.#options;
     door.retryAt = Number.POSITIVE_INFINITY;
     door.tries++;
-    door.listener = network.listen(door.address, {
+    const handler: PeerListenHandler = {
       onListening: () => {
         door.isOpen = true;
         if (door.problem !== undefined) runLog.info(`${door.text} is open now`);
@@ -123,7 +134,9 @@ export class PeerPorts {
       },
       onFailure: (error) => this.#onFailure(door, error),
       onStream: { quorum: onLearner, election: onVoter, 'observer master': onObserver }[door.port],
-    });
+      onUnlisted: door.port === 'election' ? onUnlisted : undefined,
+    };
+    door.listener = network.listen(door.address, handler);
   }
 
   #onFailure(door: Door, error: Error): void {

@@ -5,7 +5,7 @@ import { FakeStream } from '../connection/fake-network.fixture.ts';
 import { Ensemble } from '../ensemble.ts';
 import { systemHash } from '../node/system-hash.ts';
 import { SystemRandom } from '../node/system-random.ts';
-import { writeGreeting } from './election-greeting.ts';
+import { CALLER_MIN, writeGreeting } from './election-greeting.ts';
 import { QuorumAuthentication } from './quorum-authentication.ts';
 
 const address = { host: 'zk1', port: 1 };
@@ -21,7 +21,7 @@ const digest = (password = 'secret'): QuorumSaslConfig => ({
 });
 
 /** A stream on the election port, after its greeting. */
-function accepted(config: QuorumSaslConfig) {
+function accepted(config: QuorumSaslConfig, greeting = GREETING) {
   const runLog = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   const authentication = new QuorumAuthentication({
     config,
@@ -34,15 +34,15 @@ function accepted(config: QuorumSaslConfig) {
     onDeadline: vi.fn(),
   });
   const next = { onBytes: vi.fn(), onDrain: vi.fn(), onClose: vi.fn() };
-  const [stream, open] = [new FakeStream(address), vi.fn(() => next)];
-  stream.handler = authentication.accept(stream, 'election', open);
-  for (const byte of GREETING) stream.receive(Uint8Array.of(byte));
-  return { authentication, stream, open, next, warnings: runLog.warn.mock.calls };
+  const [stream, open, openUnlisted] = [new FakeStream(address), vi.fn(() => next), vi.fn(() => next)];
+  stream.handler = authentication.accept(stream, 'election', open, openUnlisted);
+  for (const byte of greeting) stream.receive(Uint8Array.of(byte));
+  return { authentication, stream, open, openUnlisted, next, warnings: runLog.warn.mock.calls };
 }
 
 /** Runs both sides, and delivers their bytes one by one. */
-async function exchanged(config: QuorumSaslConfig) {
-  const acceptor = accepted(config);
+async function exchanged(config: QuorumSaslConfig, greeting = GREETING) {
+  const acceptor = accepted(config, greeting);
   const [dialled, dialler] = [new FakeStream(address), { onOpened: vi.fn(), onFailure: vi.fn() }];
   dialled.handler = acceptor.authentication.initiate(dialled, 'zk1', dialler);
   while (dialled.end === undefined) {
@@ -90,12 +90,7 @@ test('passes on the greeting of a peer that only asks to be called back, where S
   expect(next.onClose).toHaveBeenCalledOnce();
 });
 
-test.each([
-  ['zkquorum/zk1@R', 1],
-  ['zkquorum/other@R', 0],
-  ['eve@R', 0],
-  ['zk1', 0],
-])("admits only Kerberos principals with a member's host: %s", async (peerName, count) => {
+function kerberosAs(peerName: string): QuorumSaslConfig {
   const context = (token?: Uint8Array): GssContext => ({
     step: () => ({ token, complete: true, peerName }),
     wrap: (bytes) => bytes,
@@ -105,7 +100,28 @@ test.each([
     mechanism: 'GSSAPI',
     provider: { initiate: () => context(Uint8Array.of(1)), accept: () => context() },
   } as const;
-  const { open, onOpened } = await exchanged({ accounts: kerberos, credentials: kerberos, required: true });
+  return { accounts: kerberos, credentials: kerberos, required: true };
+}
+
+test.each([
+  ['zkquorum/zk1@R', 1],
+  ['zkquorum/other@R', 0],
+  ['eve@R', 0],
+  ['zk1', 0],
+])("admits only Kerberos principals with a member's host: %s", async (peerName, count) => {
+  const { open, openUnlisted, onOpened } = await exchanged(kerberosAs(peerName));
+  expect(openUnlisted).not.toHaveBeenCalled();
   expect(open).toHaveBeenCalledTimes(count);
   expect(onOpened).toHaveBeenCalledTimes(count);
+});
+
+test.each([
+  ['zkquorum/other@R', 1],
+  ['eve@R', 0],
+])("passes on the roll call of another host, but not a user's, and logs both: %s", async (peerName, count) => {
+  const greeting = writeGreeting(toServerId(CALLER_MIN), [address], { all: false });
+  const { open, openUnlisted, warnings } = await exchanged(kerberosAs(peerName), greeting);
+  expect(open).not.toHaveBeenCalled();
+  expect(openUnlisted).toHaveBeenCalledTimes(count);
+  expect(warnings).toEqual([[expect.stringContaining('with a host of the server lines')]]);
 });

@@ -1,5 +1,5 @@
 import {
-  type FrameReader,
+  FrameReader,
   type SaslClientMechanism,
   SaslConversation,
   SaslLogin,
@@ -24,7 +24,7 @@ import {
 import { parseKerberosName } from '../tree/kerberos-name.ts';
 import { AuthHandshake, type HandshakeSide } from './auth-handshake.ts';
 import { AuthStatus, readAuthPacket, startsWithAuthPacket, writeAuthPacket } from './auth-packet.ts';
-import { readGreeting } from './election-greeting.ts';
+import { announcesRollCall, readGreeting } from './election-greeting.ts';
 
 export interface QuorumAuthenticationOptions {
   readonly config: QuorumSaslConfig;
@@ -117,11 +117,15 @@ export class QuorumAuthentication {
     return handshake;
   }
 
-  /** Checks a server that has dialled this one. Calls `open` if it may enter. */
+  /**
+   * Checks a server that has dialled this one. Calls `open` if it may enter.
+   * @param openUnlisted called instead for a roll call by a Kerberos principal whose host is not listed
+   */
   accept(
     stream: Stream,
     port: 'election' | 'quorum',
     open: (stream: Stream) => StreamHandler | undefined,
+    openUnlisted?: (stream: Stream) => StreamHandler | undefined,
   ): StreamHandler {
     const { required } = this.#options.config;
     const conversation = new SaslConversation(() => this.#server.accept());
@@ -138,10 +142,16 @@ export class QuorumAuthentication {
         if ('error' in step) return fail(step.error.message);
         if (!step.complete)
           return stream.write(writeAuthPacket({ status: AuthStatus.inProgress, token: step.token ?? EMPTY }));
-        if (!this.#isMember(step.peerName))
-          return fail(`${JSON.stringify(step.peerName)} is not name/host@REALM with a host of the server lines`);
-        stream.write(writeAuthPacket({ status: AuthStatus.success, token: step.token ?? null }));
-        handshake.admit(open, greeting);
+        const succeed = (next: typeof open): void => {
+          stream.write(writeAuthPacket({ status: AuthStatus.success, token: step.token ?? null }));
+          handshake.admit(next, greeting);
+        };
+        if (this.#isMember(step.peerName)) return succeed(open);
+        const reason = `${JSON.stringify(step.peerName)} is not name/host@REALM with a host of the server lines`;
+        const mayAsk = hostOf(step.peerName) !== undefined && isOfRollCall(greeting);
+        if (!mayAsk || openUnlisted === undefined) return fail(reason);
+        this.#logFailure(stream, port, reason);
+        succeed(openUnlisted);
       });
     const handshake = this.#begin(stream, {
       read: (frames) => {
@@ -177,7 +187,7 @@ export class QuorumAuthentication {
   #isMember(peerName: string | undefined): boolean {
     const { config, ensemble } = this.#options;
     if (config.accounts.mechanism !== 'GSSAPI') return true;
-    const host = parseKerberosName(peerName ?? '')?.host?.toLowerCase();
+    const host = hostOf(peerName);
     return [...ensemble.members]
       .flatMap(addressesOf)
       .some(({ quorumAddress }) => quorumAddress.host.toLowerCase() === host);
@@ -193,6 +203,16 @@ export class QuorumAuthentication {
         : `SASL authentication failed: ${reason}`;
     this.#refusals.refused('quorum.auth', `${textOf(remote)} on the ${port} port ${verdict}: ${why}`, now());
   }
+}
+
+const hostOf = (principal = ''): string | undefined => parseKerberosName(principal)?.host?.toLowerCase();
+
+/** @param bytes those of {@link takeGreeting}; none on the quorum port */
+function isOfRollCall(bytes: Uint8Array = EMPTY): boolean {
+  const frames = new FrameReader();
+  frames.push(bytes);
+  const greeting = readGreeting(frames);
+  return greeting !== undefined && announcesRollCall(greeting);
 }
 
 /** The bytes of the greeting, or undefined until all have arrived. */

@@ -179,7 +179,7 @@ export class QuorumDriver implements QuorumStreamOwner {
       ...ports,
       authentication: options.authentication,
       ...{ self, ensemble: membership, network, runLog, now, silenceMsMax: syncLimit * tickTimeMs },
-      ...{ onDeadline, onMessage, onUnreachable },
+      ...{ onDeadline, onMessage, onUnreachable, rollCallAnswer: () => this.#guard?.rollCallAnswer },
     });
   }
 
@@ -267,8 +267,9 @@ export class QuorumDriver implements QuorumStreamOwner {
       this.#user.askForTurn();
     };
     if (elections === undefined) return begin();
+    const unlisted = (stream: Stream) => elections.unlisted.onAuthenticated(stream);
     const guarded = (port: 'election' | 'quorum', open: ListenHandler['onStream']): ListenHandler['onStream'] =>
-      authentication === undefined ? open : (stream) => authentication.accept(stream, port, open);
+      authentication === undefined ? open : (stream) => authentication.accept(stream, port, open, unlisted);
     this.#ports = new PeerPorts({
       ...{ self: member, settings, network, runLog: this.#runLog, now },
       onDeadline: () => this.#user.askForTurn(),
@@ -279,6 +280,7 @@ export class QuorumDriver implements QuorumStreamOwner {
         return observer;
       }),
       onVoter: guarded('election', (stream) => elections.onStream(stream)),
+      onUnlisted: (stream) => elections.unlisted.onStream(stream),
     });
     this.#ports.open((error) => (error === null ? begin() : started(new PeerPortError(self, error))));
   }

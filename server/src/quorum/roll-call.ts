@@ -4,7 +4,7 @@ import type { Introduction } from '../identity.ts';
 import type { Address, Network, Stream } from '../ports.ts';
 import { dialServer } from './dial-server.ts';
 import { framed, MESSAGE_BYTES_MAX, NOWHERE } from './election-connections.ts';
-import { writeGreeting } from './election-greeting.ts';
+import { CALLER_MIN, writeGreeting } from './election-greeting.ts';
 import type { QuorumAuthentication } from './quorum-authentication.ts';
 
 export interface RollCallOptions {
@@ -12,9 +12,6 @@ export interface RollCallOptions {
   readonly authentication?: QuorumAuthentication | undefined;
   readonly introduce: () => Introduction;
 }
-
-/** Callers use numbers from here on: no member has one, and no server calls a larger number back. */
-const CALLER_MIN = 2 ** 52;
 
 /**
  * Asks election ports who is there. The caller doesn't use its own number, so it replaces no member's connection. Every

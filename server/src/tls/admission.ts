@@ -20,6 +20,9 @@ export interface Refusal {
   readonly reason: string;
 }
 
+/** The kind of refusal for a certificate that is trusted and valid, and only has the wrong names. */
+export const WRONG_HOST = 'wrongHost';
+
 /** @returns undefined if the peer is admitted */
 export function refusalOf({ remote, tls }: Pick<Stream, 'remote' | 'tls'>, policy: TlsPolicy): Refusal | undefined {
   const { options, memberHosts } = policy;
@@ -48,7 +51,7 @@ export function refusalOf({ remote, tls }: Pick<Stream, 'remote' | 'tls'>, polic
   if (certificate.hosts.some((name) => expected.some((host) => namesHost(name, host)))) return undefined;
   const names = printable(certificate.hosts.join(', ')) || 'no host';
   return {
-    kind: 'wrongHost',
+    kind: WRONG_HOST,
     reason: `certificate of ${remote.host} is for ${names}; expected ${expected.join(' or ')}`,
   };
 }

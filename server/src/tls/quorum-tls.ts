@@ -1,13 +1,13 @@
 import type { ServerConfig } from '../config/config.ts';
 import { addressesOf, type Ensemble } from '../ensemble.ts';
-import type { Address, DialHandler, ListenHandler, Network } from '../ports.ts';
-import { refusalOf, type TlsPolicy } from './admission.ts';
+import type { Address, DialHandler, ListenHandler, Network, PeerListenHandler } from '../ports.ts';
+import { refusalOf, type TlsPolicy, WRONG_HOST } from './admission.ts';
 import { TlsGate, type TlsGateOptions } from './tls-gate.ts';
 
 /** Far more than the members on one machine open at a time. No total limit: one host could lock out the others. */
 const HANDSHAKES_PER_HOST_MAX = 64;
 
-/** The network between servers, as `sslQuorum` and `portUnification` demand. Its users see only admitted streams. */
+/** The network between servers, as `sslQuorum` and `portUnification` demand. `onStream` sees only admitted streams. */
 export function withQuorumTls(
   network: Network,
   { quorumTls: options, sslQuorum = false, portUnification = false }: ServerConfig,
@@ -24,11 +24,15 @@ export function withQuorumTls(
       return [...ensemble.members].flatMap(addressesOf).map(({ quorumAddress }) => quorumAddress.host);
     },
   };
-  const accepting = (handler: ListenHandler): ListenHandler => ({
+  const accepting = (handler: PeerListenHandler): ListenHandler => ({
     tls: { context: 'quorum', onHandshake: (remote) => gate.onHandshake(remote) },
     onListening: (bound) => handler.onListening(bound),
     onFailure: (error) => handler.onFailure(error),
-    onStream: (stream) => (gate.admits(stream, inbound) ? handler.onStream(stream) : undefined),
+    onStream: (stream) => {
+      const refusal = gate.check(stream, inbound);
+      if (refusal === undefined) return handler.onStream(stream);
+      return refusal.kind === WRONG_HOST ? handler.onUnlisted?.(stream) : undefined;
+    },
   });
   const dialling = ({ host }: Address, handler: DialHandler): DialHandler => ({
     tls: 'quorum',

@@ -45,11 +45,16 @@ export class TlsGate implements Pick<TlsAcceptor, 'onHandshake'> {
   }
 
   admits(stream: Pick<Stream, 'remote' | 'tls'>, policy: TlsPolicy): boolean {
+    return this.check(stream, policy) === undefined;
+  }
+
+  /** @returns the refusal, which it has logged and counted; undefined if the peer is admitted */
+  check(stream: Pick<Stream, 'remote' | 'tls'>, policy: TlsPolicy): Refusal | undefined {
     const refusal = refusalOf(stream, policy);
-    if (refusal === undefined) return true;
+    if (refusal === undefined) return undefined;
     this.#options.metrics.security.auth_failed_count++;
     this.#log(stream.remote, refusal);
-    return false;
+    return refusal;
   }
 
   #count({ host }: Address, change: number): void {

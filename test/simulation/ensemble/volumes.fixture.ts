@@ -53,6 +53,7 @@ export class Installation {
   readonly #settings: readonly string[];
   readonly #servers = new Map<string, Server>();
   readonly #program: StartOptions['program'];
+  readonly #usesPromises: boolean;
   #clients = 0;
 
   constructor({
@@ -60,7 +61,9 @@ export class Installation {
     voters = 3,
     settings = [] as readonly string[],
     program = undefined as StartOptions['program'],
+    usesPromises = false,
   } = {}) {
+    this.#usesPromises = usesPromises;
     this.#program = program;
     this.#settings = settings;
     this.listed = Array.from({ length: voters }, (_, index) => `s${index + 1}`);
@@ -117,7 +120,8 @@ export class Installation {
     const onFailure = (error: Error) => {
       if (name !== 'copy' || !error.message.startsWith('another server answers')) throw error;
     };
-    this.#servers.set(name, startServer(this.world.spawn(name), { myid, zooCfg, program, create, onFailure }));
+    const process = this.world.spawn(name, { usesPromises: this.#usesPromises });
+    this.#servers.set(name, startServer(process, { myid, zooCfg, program, create, onFailure }));
   }
 
   stop(name: string): void {

@@ -148,12 +148,16 @@ export class HistoryGuard {
 
   /** @returns whether the election may see it; or else the answer, if it asks for one */
   onNotification(notification: Notification): boolean | Notification {
-    const { peer } = this.#options;
     const other = notification.introduction;
     const isStranger = this.#isStranger(other);
     if (!isRollCall(notification)) return !isStranger;
     // It has started after this server's own roll call, and will lead without an election.
     if (isStranger && other?.standing === 'serving') this.#admission.begin();
+    return this.rollCallAnswer;
+  }
+
+  get rollCallAnswer(): Notification {
+    const { peer } = this.#options;
     const answer = toRollCallAnswer(peer.epochs.current, peer.membership.committed.text);
     return { ...answer, introduction: this.introduction };
   }
