@@ -124,12 +124,15 @@ export interface Trouble {
 }
 
 export interface Attention {
+  /** The problems of the servers, errors first. It has no hints. */
+  readonly servers: readonly Problem[];
   /** The first ones, errors first. It has no hints. */
   readonly troubles: readonly (Trouble & Pick<Recipe, 'path' | 'kind'>)[];
+  /** Of both lists, with what they leave out. */
   readonly total: number;
   /** The number of recipes that could not be judged. */
   readonly unreadable: number;
-  /** The first look at all recipes is not over. */
+  /** The first look at all recipes and servers is not over. */
   readonly isChecking: boolean;
   /** How far the console's clock is ahead of the servers', as far as it knows. */
   readonly clockAheadMs: number;
@@ -290,6 +293,8 @@ export interface EnsembleStatus {
   /** Errors first. */
   readonly problems: readonly Problem[];
   readonly servers: readonly ServerStatus[];
+  /** Why a member could be down without a problem here. */
+  readonly blindSpot?: string | undefined;
   readonly requestsPerSecond?: number | undefined;
   readonly writesPerSecond?: number | undefined;
 }
@@ -297,6 +302,8 @@ export interface EnsembleStatus {
 export interface Problem {
   readonly level: 'error' | 'warning' | 'hint';
   readonly text: string;
+  /** Set if a busy, healthy server may have this problem for a moment. It stays the same while the figures change. */
+  readonly peak?: string;
 }
 
 export interface ServerStatus {
@@ -325,7 +332,8 @@ export type Figure =
   | 'openFiles'
   | 'openFilesMax'
   | 'voters'
-  | 'syncedFollowers';
+  | 'syncedFollowers'
+  | 'syncedObservers';
 
 /** The zxids name the znode as the user saw it. If it differs now, the edit is refused. */
 export type Edit =

@@ -1,6 +1,6 @@
 /** The top of the first page: what needs attention, in all ensembles. */
 import { lookOf } from 'page:kinds';
-import type { Attention as Findings, Report } from '../../src/api.ts';
+import type { Attention as Findings, Problem, Report } from '../../src/api.ts';
 import { capitalized, counted, shownPath } from '../../src/wording.ts';
 import type { Ensemble } from '../feed.ts';
 import { duration, number } from '../format.ts';
@@ -13,12 +13,24 @@ const CLOCK_MS_MAX = 30_000;
 
 export function Attention({ ensembles }: { ensembles: readonly Ensemble[] }) {
   const hasSeveral = ensembles.length > 1;
-  const entries = ensembles
-    .flatMap((ensemble) => (ensemble.report?.attention?.troubles ?? []).map((trouble) => ({ ensemble, trouble })))
-    .sort((a, b) => Number(a.trouble.level !== 'error') - Number(b.trouble.level !== 'error'))
-    .map((entry) => (
-      <Entry key={`${entry.ensemble.name} ${entry.trouble.path} ${entry.trouble.code}`} {...{ ...entry, hasSeveral }} />
-    ));
+  const ofServers = ensembles.flatMap((ensemble) =>
+    (ensemble.report?.attention?.servers ?? []).map((problem) => ({
+      level: problem.level,
+      entry: (
+        <ServerEntry key={`${ensemble.name} ${problem.peak ?? problem.text}`} {...{ ensemble, problem, hasSeveral }} />
+      ),
+    })),
+  );
+  const ofRecipes = ensembles.flatMap((ensemble) =>
+    (ensemble.report?.attention?.troubles ?? []).map((trouble) => ({
+      level: trouble.level,
+      entry: <Entry key={`${ensemble.name} ${trouble.path} ${trouble.code}`} {...{ ensemble, trouble, hasSeveral }} />,
+    })),
+  );
+  // The servers come first, so that no number of stuck recipes folds a missing member away.
+  const entries = [ofServers, ofRecipes]
+    .flatMap((list) => list.sort((a, b) => Number(a.level !== 'error') - Number(b.level !== 'error')))
+    .map(({ entry }) => entry);
   const total = ensembles.reduce((sum, { report }) => sum + (report?.attention?.total ?? 0), 0);
   const notes = ensembles.flatMap(({ name, report }) =>
     notesOf(report).map((note) => <small key={name + note}>{hasSeveral ? `${name}: ${note}` : note}</small>),
@@ -54,9 +66,11 @@ function Verdict({ reports }: { reports: readonly (Report | undefined)[] }) {
   if (reached.length === 0) return null;
   if (reached.some((report) => report?.attention?.isChecking ?? true)) return <p>Checking what needs attention…</p>;
   const isWhole = reports.every((each) => each?.recipes.coversTree && !each.outage && !each.attention?.unreadable);
+  const isBlind = reached.some((report) => report?.ensemble.blindSpot);
+  const scope = isWhole && !isBlind ? '' : ' in the recipes that the console sees';
   return (
     <p>
-      <span class="dot" /> Nothing needs attention{isWhole ? '' : ' in the recipes that the console sees'}.
+      <span class="dot" /> Nothing needs attention{scope}.
     </p>
   );
 }
@@ -66,10 +80,11 @@ function notesOf(report: Report | undefined): string[] {
   const { unreadable = 0, clockAheadMs = 0 } = report?.attention ?? {};
   const side = clockAheadMs > 0 ? 'ahead of' : 'behind';
   return [
+    report?.ensemble.blindSpot ?? false,
     unreadable > 0 && `${capitalized(counted(unreadable, 'recipe'))} could not be read.`,
     Math.abs(clockAheadMs) > CLOCK_MS_MAX &&
       `The console's clock is about ${duration(Math.abs(clockAheadMs))} ${side} the servers', so the times on the cards are off.`,
-  ].filter((note) => note !== false);
+  ].filter((note) => typeof note === 'string');
 }
 
 function Entry({
@@ -90,6 +105,27 @@ function Entry({
         {hasSeveral && <span class="badge">{name}</span>}
       </span>
       <a href={hrefTo({ view: 'recipe', path, state, ...(hasSeveral && { ensemble: name, open }) })}>{text}</a>
+    </li>
+  );
+}
+
+function ServerEntry({
+  ensemble: { name, open },
+  problem: { level, text },
+  hasSeveral,
+}: {
+  ensemble: Ensemble;
+  problem: Problem;
+  hasSeveral: boolean;
+}) {
+  return (
+    <li class={level}>
+      <Icon name="server" />
+      <span class="where">
+        <span class="unseen">{`${level},`}</span> <span class="path">Servers</span>{' '}
+        {hasSeveral && <span class="badge">{name}</span>}
+      </span>
+      <a href={hrefTo({ view: 'ensemble', ...(hasSeveral && { ensemble: name, open }) })}>{text}</a>
     </li>
   );
 }

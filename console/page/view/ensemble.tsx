@@ -28,13 +28,15 @@ export const ensembleView: View = {
   ),
 };
 
-export function Problems({ status: { servers, problems } }: { status: EnsembleStatus }) {
+export function Problems({ status: { servers, problems, blindSpot } }: { status: EnsembleStatus }) {
   const serious = problems.filter(({ level }) => level !== 'hint');
   if (servers.length === 0) return <Notice level="hint">Asking the servers…</Notice>;
+  const answering = servers.filter(({ role }) => role !== 'unreachable').length;
+  const answers = capitalized(counted(answering, 'server answers', 'servers answer'));
   if (serious.length === 0)
     return (
-      <Notice level="good">
-        No problems. {capitalized(counted(servers.length, 'server answers', 'servers answer'))}.
+      <Notice level={blindSpot ? 'hint' : 'good'}>
+        {blindSpot ? `${answers}. ${blindSpot}` : `No problems. ${answers}.`}
       </Notice>
     );
   return (

@@ -1,4 +1,5 @@
 import type { EnsembleStatus, Problem, ServerStatus } from '../api.ts';
+import { type Background, takeCensus } from './census.ts';
 
 /** Figures above these are warnings. The servers answer at slightly different times, so a small lag means nothing. */
 const LIMITS = { lag: 1000, latencyMs: 100, outstanding: 100, shareOfFiles: 0.8 };
@@ -11,7 +12,7 @@ const SHOWN_BY: Readonly<Record<string, string>> = {
 };
 
 /** Adds each server's lag, and finds the problems. Servers with problems come first. */
-export function diagnose(reported: readonly ServerStatus[]): EnsembleStatus {
+export function diagnose(reported: readonly ServerStatus[], background: Background): EnsembleStatus {
   const leader = reported.find(({ role }) => role === 'leader');
   const servers = reported
     .map((server) => ({
@@ -19,8 +20,15 @@ export function diagnose(reported: readonly ServerStatus[]): EnsembleStatus {
       figures: { ...server.figures, lag: transactionsBetween(server.zxid, leader?.zxid) },
     }))
     .sort((a, b) => problemsOf(b).length - problemsOf(a).length);
-  const problems = [...problemsOfQuorum(servers), ...servers.flatMap(problemsOf), ...hintsFor(servers)];
-  return { servers, problems: problems.sort((a, b) => Number(b.level === 'error') - Number(a.level === 'error')) };
+  const { problems: ofMembers, hidden, blindSpot } = takeCensus(servers, background);
+  const problems = [
+    ...problemsOfQuorum(servers),
+    ...ofMembers,
+    ...servers.filter((server) => !hidden.includes(server)).flatMap(problemsOf),
+    ...hidden.map(hintOfHidden),
+    ...hintsFor(servers),
+  ].sort((a, b) => Number(b.level === 'error') - Number(a.level === 'error'));
+  return { servers, problems, blindSpot };
 }
 
 /** Across a change of epoch, only the transactions of the new epoch can be counted. */
@@ -58,26 +66,27 @@ function problemsOf({ address, role, failure, refusedWords, figures }: ServerSta
     ];
   }
   if (role === 'not serving') return [{ level: 'error', text: `${address} runs, but serves no clients.` }];
-  const {
-    lag = 0,
-    latencyMs = 0,
-    outstanding = 0,
-    openFiles = 0,
-    openFilesMax = 0,
-    voters = 0,
-    syncedFollowers = voters,
-  } = figures;
+  const { lag = 0, latencyMs = 0, outstanding = 0, openFiles = 0, openFilesMax = 0 } = figures;
+  const warning = (text: string, peak?: string): Problem => ({
+    level: 'warning',
+    text: `${address} ${text}.`,
+    ...(peak && { peak: `${address} ${peak}` }),
+  });
   return [
-    role === 'read-only' && 'has no leader, and serves only reads',
-    syncedFollowers < voters - 1 && `has only ${syncedFollowers} of ${voters - 1} followers in sync`,
-    lag > LIMITS.lag && `is ${lag} transactions behind the leader`,
-    latencyMs > LIMITS.latencyMs && `takes ${Math.round(latencyMs)} ms for an average request`,
-    outstanding > LIMITS.outstanding && `has ${outstanding} requests waiting`,
+    role === 'read-only' && warning('has no leader, and serves only reads'),
+    lag > LIMITS.lag && warning(`is ${lag} transactions behind the leader`, 'lag'),
+    latencyMs > LIMITS.latencyMs && warning(`takes ${Math.round(latencyMs)} ms for an average request`, 'latency'),
+    outstanding > LIMITS.outstanding && warning(`has ${outstanding} requests waiting`, 'outstanding'),
     openFilesMax > 0 &&
       openFiles > openFilesMax * LIMITS.shareOfFiles &&
-      `uses ${openFiles} of ${openFilesMax} file descriptors`,
-  ].flatMap((text) => (text ? [{ level: 'warning', text: `${address} ${text}.` }] : []));
+      warning(`uses ${openFiles} of ${openFilesMax} file descriptors`),
+  ].filter((problem) => problem !== false);
 }
+
+const hintOfHidden = ({ address, failure = 'it does not answer like a client port' }: ServerStatus): Problem => ({
+  level: 'hint',
+  text: `The console cannot ask ${address}: ${failure}. Check the address and the TLS settings.`,
+});
 
 function hintsFor(servers: readonly ServerStatus[]): Problem[] {
   const quiet = servers.filter(({ refusedWords }) => refusedWords.length > 0);

@@ -66,6 +66,7 @@ export function toServerStatus(address: string, answers: Readonly<Partial<Record
       openFilesMax: number('zk_max_file_descriptor_count'),
       voters: number('zk_quorum_size'),
       syncedFollowers: number('zk_synced_followers'),
+      syncedObservers: number('zk_synced_observers'),
       // A server with one folder for both reports its size twice.
       diskBytes: snapshots === undefined || snapshots === logs ? snapshots : snapshots + logs,
     },

@@ -13,9 +13,10 @@ import {
   type ZooKeeper,
 } from 'zookeeper-client-ts';
 import { debugLogger } from 'zookeeper-client-ts/internal';
-import { parseConnectString, toHostList, withTls } from 'zookeeper-client-ts/tools';
+import { parseConnectString, withTls } from 'zookeeper-client-ts/tools';
 import { Refusal } from '../refusal.ts';
 import { messageOf } from '../wording.ts';
+import { membersIn } from './listed-members.ts';
 import { Monitor } from './monitor.ts';
 
 export interface EnsembleOptions {
@@ -47,6 +48,7 @@ export class Link {
   /** The ACLs for the znodes that actions create, by the paths of their recipes. */
   readonly recipeAcls = new Map<string, readonly Acl[]>();
   readonly #closing = new AbortController();
+  readonly #hidesServers: boolean;
   #authFailure: string | undefined;
 
   constructor(ensemble: EnsembleOptions, identity: Identity) {
@@ -86,10 +88,16 @@ export class Link {
     this.client.start();
     setMaxListeners(0, this.#closing.signal);
     this.monitor = new Monitor(hosts, withTls(transport, tls), this.#closing.signal);
-    if (ensemble.hidesServers) return;
+    this.#hidesServers = ensemble.hidesServers ?? false;
+    if (this.#hidesServers) return;
     void this.monitor.run(this.#notify);
     // Below a chroot, any client could write this path.
     if (chroot === '/') void this.#followMembers({ isSecure: Boolean(tls) });
+  }
+
+  /** Whether the first answers of the servers are still to come. */
+  get awaitsServers(): boolean {
+    return !this.#hidesServers && this.monitor.status.servers.length === 0;
   }
 
   /** Why there is no connection. Undefined while connected, and during the first attempt. */
@@ -135,10 +143,8 @@ export class Link {
   async #followMembers({ isSecure }: { readonly isSecure: boolean }): Promise<void> {
     try {
       for await (const { node } of this.client.watch('/zookeeper/config', { signal: this.#closing.signal })) {
-        const config = node?.text() ?? '';
-        // Of a line `;plain;secure`, a link with TLS needs the second port.
-        const members = toHostList(isSecure ? config.replace(/;[^;\n]*;/g, ';') : config);
-        await this.monitor.setMembers(members === undefined ? [] : parseConnectString(members).hosts);
+        await this.monitor.setMembers(membersIn(node?.text() ?? '', { isSecure }));
+        this.#notify();
       }
     } catch {
       // The link is closed, or may not read the configuration. The named servers remain.

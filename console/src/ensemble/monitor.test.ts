@@ -1,23 +1,30 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Transport } from 'zookeeper-client-ts';
 import { Monitor } from './monitor.ts';
 
+vi.mock('node:timers/promises', () => ({ setTimeout: () => Promise.resolve() }));
+
 const at = (port: number) => ({ host: '127.0.0.1', port });
 
-/** One round. Port 0 is named; each port answers every word with its text. */
+/** Each port answers `srvr` with its text. */
+const answering = (answers: readonly string[]): Transport => ({
+  connect({ port }, handler) {
+    queueMicrotask(() => handler.onOpen());
+    const write = (word: Uint8Array) => {
+      handler.onBytes(Buffer.from(Buffer.from(word).toString() === 'srvr' ? (answers[port] ?? '') : '\n'));
+      handler.onClose(undefined);
+    };
+    return { write, close: () => undefined };
+  },
+});
+
+/** One round. Port 0 is named. */
 async function statusOf(answers: string[], members = answers.map((_, port) => at(port))) {
-  const transport: Transport = {
-    connect({ port }, handler) {
-      queueMicrotask(() => {
-        handler.onBytes(Buffer.from(answers[port] ?? ''));
-        handler.onClose(undefined);
-      });
-      return { write: () => undefined, close: () => undefined };
-    },
-  };
   const closing = new AbortController();
-  const monitor = new Monitor([at(0)], transport, closing.signal);
-  await monitor.setMembers(members);
+  const monitor = new Monitor([at(0)], answering(answers), closing.signal);
+  await monitor.setMembers(
+    members.map((address) => ({ id: `${address.port}`, ...address, isObserver: false, address })),
+  );
   await monitor.run(() => closing.abort());
   return monitor.status;
 }
@@ -49,4 +56,18 @@ it('reports a port that is no ZooKeeper server', async () => {
   expect((await statusOf(['HTTP/1.1 400 Bad Request'])).problems).toMatchObject([
     { level: 'error', text: expect.stringContaining('client port') },
   ]);
+});
+
+it('takes a peak of load to the first page only when it lasts', async () => {
+  const [calm, busy] = ['Mode: standalone', 'Mode: standalone\nOutstanding: 500'];
+  const rounds = [busy, busy, calm, busy, busy, busy, busy, busy, busy, calm];
+  const [answers, closing] = [rounds.splice(0, 1), new AbortController()];
+  const monitor = new Monitor([at(0)], answering(answers), closing.signal);
+  const counts: number[] = [];
+  await monitor.run(() => {
+    counts.push(monitor.lastingProblems.length);
+    if (rounds.length === 0) closing.abort();
+    answers[0] = rounds.shift() ?? '';
+  });
+  expect(counts).toEqual([0, 0, 0, 0, 0, 0, 0, 0, 1, 0]);
 });

@@ -1,12 +1,12 @@
-import { lookup } from 'node:dns/promises';
-import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HostAddress, Transport } from 'zookeeper-client-ts';
 import { hostName } from 'zookeeper-client-ts/tools';
-import type { EnsembleStatus, ServerStatus } from '../api.ts';
+import type { EnsembleStatus, Problem, ServerStatus } from '../api.ts';
 import { messageOf } from '../wording.ts';
+import { isSilent } from './census.ts';
 import { diagnose, transactionsBetween } from './diagnosis.ts';
 import { ask, clientsIn, isNotServing, isRefusal, toServerStatus, type Word } from './four-letter-words.ts';
+import { type ListedMember, locate } from './listed-members.ts';
 
 const ROUND_MS = 2000;
 /** The words, and the rounds from one question to the next. Apache ZooKeeper logs each question. */
@@ -17,6 +17,8 @@ const WORDS: readonly (readonly [Word, number])[] = [
   ['cons', 3],
 ];
 const ROUNDS_AFTER_REFUSAL = 30;
+/** A peak of load that is seen more often in a row has lasted for ten seconds. */
+const PEAK_ROUNDS_MAX = 5;
 
 interface Server {
   readonly address: HostAddress;
@@ -31,6 +33,11 @@ export class Monitor {
   readonly #signal: AbortSignal;
   readonly #named: readonly Server[];
   #discovered: readonly Server[] = [];
+  #members: readonly ListedMember[] = [];
+  /** The addresses that have ever answered as a server. */
+  readonly #known = new Set<string>();
+  /** For how many rounds each present peak has lasted. */
+  #peaks: ReadonlyMap<string, number> = new Map();
 
   constructor(hosts: readonly HostAddress[], transport: Transport, signal: AbortSignal) {
     const distinct = new Map(hosts.map((address) => [hostName(address), address]));
@@ -39,14 +46,20 @@ export class Monitor {
     this.#signal = signal;
   }
 
-  /** Adds the members that the connect string does not name, under any of their names. */
-  async setMembers(members: readonly HostAddress[]): Promise<void> {
-    const named = (await Promise.all(this.#named.map(({ address }) => aliasesOf(address)))).flat();
-    const aliases = await Promise.all(members.map(aliasesOf));
-    const isNamed = aliases.map((each) => each.some((alias) => named.includes(alias)));
-    // If no member is a named server, a tunnel or a load balancer is in between, and their addresses mean nothing here.
-    const others = isNamed.includes(true) ? members.filter((_, index) => !isNamed[index]) : [];
+  /** Its problems for the first page: without hints, and without peaks of load that may pass. */
+  get lastingProblems(): Problem[] {
+    return this.status.problems.filter(
+      ({ level, peak }) => level !== 'hint' && (peak === undefined || (this.#peaks.get(peak) ?? 0) > PEAK_ROUNDS_MAX),
+    );
+  }
+
+  /** Takes the list of members, and from now on also asks those that the connect string does not name. */
+  async setMembers(members: readonly ListedMember[]): Promise<void> {
+    const named = this.#named.map(({ address }) => address);
+    this.#members = await locate(members, named);
+    const others = this.#members.flatMap(({ address }) => (address && !named.includes(address) ? [address] : []));
     this.#discovered = others.map((address) => ({ address, answers: {} }));
+    this.status = { ...this.status, ...this.#diagnose(this.status.servers) };
   }
 
   addressOf(session: string): string | undefined {
@@ -59,10 +72,17 @@ export class Monitor {
       const seconds = (performance.now() - askedAt) / 1000;
       askedAt = performance.now();
       const servers = await Promise.all(this.#servers.map((server) => this.#ask(server, round)));
-      this.status = { ...diagnose(servers), ...ratesBetween(this.status.servers, servers, seconds) };
+      for (const server of servers) if (!isSilent(server)) this.#known.add(server.address);
+      this.status = { ...this.#diagnose(servers), ...ratesBetween(this.status.servers, servers, seconds) };
+      const peaks = this.status.problems.flatMap(({ peak }) => peak ?? []);
+      this.#peaks = new Map(peaks.map((peak) => [peak, (this.#peaks.get(peak) ?? 0) + 1]));
       onStatus();
       await sleep(ROUND_MS, undefined, { signal: this.#signal }).catch(() => undefined);
     }
+  }
+
+  #diagnose(servers: readonly ServerStatus[]): EnsembleStatus {
+    return diagnose(servers, { members: this.#members, known: this.#known });
   }
 
   get #servers(): Server[] {
@@ -110,19 +130,4 @@ function ratesBetween(
     requestsPerSecond: steps.reduce((sum, { requests }) => sum + requests, 0) / seconds,
     writesPerSecond: steps.map(({ writes }) => writes).reduce((a, b) => Math.max(a, b)) / seconds,
   };
-}
-
-function ownAddresses(): string[] {
-  try {
-    return Object.values(networkInterfaces()).flatMap((each) => each?.map(({ address }) => address) ?? []);
-  } catch {
-    // A sandbox may refuse the list, as systemd does without AF_NETLINK.
-    return ['127.0.0.1', '::1'];
-  }
-}
-
-async function aliasesOf({ host, port }: HostAddress): Promise<string[]> {
-  const own = ownAddresses();
-  const found = await lookup(host, { all: true }).catch(() => [{ address: host }]);
-  return found.map(({ address }) => `${own.includes(address) ? 'localhost' : address}:${port}`);
 }

@@ -207,7 +207,14 @@ export class EnsembleView {
       if (kindOf(recipe).troublesOf) this.#judge(this.#reader.follow(recipe));
     this.#hasLoaded ||= !this.#scout.isLoading && this.#scout.paths.every((path) => this.#mirror.peek(path));
     const list = this.#troubles.list();
-    return { ...list, isChecking: list.isChecking || !this.#hasLoaded, clockAheadMs: -this.#clock.offsetMs };
+    const servers = this.link.monitor.lastingProblems;
+    return {
+      ...list,
+      servers,
+      total: list.total + servers.length,
+      isChecking: list.isChecking || !this.#hasLoaded || this.link.awaitsServers,
+      clockAheadMs: -this.#clock.offsetMs,
+    };
   }
 
   #judge(recipe: Recipe): readonly Trouble[] {

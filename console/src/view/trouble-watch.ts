@@ -62,7 +62,7 @@ export class TroubleWatch {
   }
 
   /** Of the recipes that were judged in this round. */
-  list(): Omit<Attention, 'clockAheadMs'> {
+  list(): Omit<Attention, 'servers' | 'clockAheadMs'> {
     const tracks = [...this.#tracks.values()].filter(({ isUsed }) => isUsed);
     const all = tracks.flatMap(({ recipe, troubles }) =>
       troubles.filter(({ level }) => level !== 'hint').map((trouble) => ({ ...recipe, ...trouble })),

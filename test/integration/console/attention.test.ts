@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type CuratorFramework, connect, OPEN_ACL, Permission } from 'zookeeper-client-ts';
 import { startConsole } from 'zookeeper-console-ts';
 import * as recipes from 'zookeeper-recipes-ts';
-import { TestingClock } from 'zookeeper-server-ts/testing';
+import { TestingClock, TestingCluster } from 'zookeeper-server-ts/testing';
 import { checkAccessibility } from '../../support/console/appearance.fixture.ts';
 import { card, hasNoBrowser, openPage, press, shows, visit } from '../../support/console/browser.fixture.ts';
 import { Caller, kept, startAll } from '../../support/console/console.fixture.ts';
@@ -109,6 +109,25 @@ describe.skipIf(hasNoBrowser)('the first page', () => {
     await shows(attentionOf(page), '/mail site-1 One job failed');
     await attentionOf(page).getByRole('link').click();
     await shows(page.locator('.entries tbody tr'), /^welcome .*refused/);
+  });
+
+  it('names a member while it is down, and admits it when it cannot see all members', async () => {
+    const cluster = kept(await TestingCluster.start(3));
+    const open = async (connectString: string) =>
+      openPage(kept(await startConsole({ ensembles: [{ name: 'test', connectString }] })).url);
+    const follower = (cluster.leader % 3) + 1;
+    const address = cluster.connectString.split(',')[follower - 1];
+    await shows(attentionOf(await open(address)), /in the recipes that the console sees\. .*cannot tell whether all/);
+    const page = await open(cluster.connectString);
+    await shows(attentionOf(page), /^ ?Nothing needs attention\.$/);
+    await cluster.kill(follower);
+    await shows(attentionOf(page), new RegExp(`^Needs attention 2 .*${address} is unreachable.*only 1 of 2 followers`));
+    await checkAccessibility(page, 'member-down');
+    await attentionOf(page).getByRole('link').first().click();
+    await shows(card(page, address), 'unreachable');
+    await page.goBack();
+    await cluster.restart(follower);
+    await shows(attentionOf(page), /^ ?Nothing needs attention\.$/);
   });
 
   it("takes back the alarm when it learns that its clock is ahead of the servers'", async () => {
