@@ -350,6 +350,18 @@ it('zkserver recover takes members with different ids for no quorum', async () =
   expect(await zkserver('recover', hurt.zooCfg)).toMatch(/^0 /);
 });
 
+it.each([
+  ['an ensemble of one', 'standaloneEnabled=false'],
+  ['a standalone server', ''],
+])('zkserver recover asks to drop the lost hosts from connect strings, if it leaves %s', async (_, setting) => {
+  const { hurt, others } = await prepare([setting]);
+  await (await hurt.start()).connect();
+  for (const server of [hurt, ...others]) await server.stop();
+  fs.writeFileSync(hurt.zooCfg, fs.readFileSync(hurt.zooCfg, 'utf8').replace(/^server\.[12]=.*/gm, ''));
+  expect(await zkserver('recover', hurt.zooCfg)).toMatch(/^0 .*no longer a member out of every connect string/s);
+  expect(await (await hurt.start()).names()).toEqual(WRITTEN);
+});
+
 it('the server has no such advice or command that is not on the list', () => {
   const advises =
     /HOW_TO_REJOIN|"zkserver (recover|cleanup|backup)|use --force|Delete none|\b(empty|delete|remove|move(?! them into)) (the|its|their|them|all)\b[^'"`\n]*(folder|files|need)/i;

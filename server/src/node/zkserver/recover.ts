@@ -26,6 +26,7 @@ import { nodeGzip } from '../gzip.ts';
 import { OpenedFile } from '../readable-file.ts';
 import { SystemRandom } from '../system-random.ts';
 import { CONFIG_FLAGS, findExistingConfig } from './config-source.ts';
+import { myidFileIn } from './myid-file.ts';
 import { workingMember } from './running-members.ts';
 import { answerSigns } from './signs.ts';
 import { type ConfigSource, readConfig } from './zoo-cfg-file.ts';
@@ -102,8 +103,9 @@ async function install(data: Backup, { disks, config, members: list, floor }: In
   await promisify(replaceLists)(isStored ? members : undefined, options);
   if (hasFiles) console.log(asideNotice(disks, makeZxid(epoch, 1)));
   console.log(`recovered ${data.tree.nodeCount} znodes; new fencing tokens are above ${makeZxid(epoch, 1)}`);
+  // A list that was shortened to one is no ensemble by default.
+  if (members !== undefined || existsSync(myidFileIn(config.dataDir))) console.log(OLD_HOSTS);
   if (members === undefined) return;
-  console.log(OLD_HOSTS);
   console.log(`the members are: ${inOneLine(members.text)}`);
   if ([...members.members].length > 1) console.log(nextSteps(members));
 }
