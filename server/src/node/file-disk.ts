@@ -1,9 +1,10 @@
 import * as fs from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
 import type { Disk, DiskFile, Done, Space } from '../ports.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { DATA_FILE_MODE, DATA_FOLDER_MODE } from './file-modes.ts';
+import { WatchedPath } from './health/watched-path.ts';
 import { whenNotHeld } from './held-files.ts';
 import { isRegularFile } from './lock/pid-file.ts';
 import { countBuffered } from './spent-buffers.ts';
@@ -16,8 +17,9 @@ import { nextTick, setImmediate } from './time/real-timers.ts';
  */
 export class FileDisk implements Disk {
   readonly name: string;
-  /** Stays right if the process changes its working folder. */
-  readonly #absolute: string;
+  readonly #watched: WatchedPath;
+  /** Open from the first call of {@link isGone} to {@link close}. */
+  #descriptor: number | undefined;
   readonly #operations: Operations;
   readonly #fileMode: number;
 
@@ -28,7 +30,6 @@ export class FileDisk implements Disk {
   constructor(folder: string, fileMode = DATA_FILE_MODE) {
     this.#fileMode = fileMode;
     this.name = folder;
-    this.#absolute = resolve(folder);
     this.#operations = new Operations(`the folder ${folder}`);
     try {
       fs.mkdirSync(folder, { recursive: true, mode: DATA_FOLDER_MODE });
@@ -36,6 +37,7 @@ export class FileDisk implements Disk {
     } catch (cause) {
       throw new StorageError('FOLDER_UNUSABLE', `the folder ${problemOf(cause)}`, { file: folder, cause });
     }
+    this.#watched = new WatchedPath(folder);
   }
 
   list(): string[] {
@@ -86,7 +88,8 @@ export class FileDisk implements Disk {
 
   /** @internal */
   isGone(): boolean {
-    return lookAt(this.#absolute) === 'missing';
+    this.#descriptor ??= this.#operations.isClosed ? undefined : openFolder(this.name);
+    return this.#watched.isGone(this.#descriptor);
   }
 
   /** Another disk for the same folder, which stays open when this one is closed. */
@@ -96,6 +99,8 @@ export class FileDisk implements Disk {
 
   /** From now on every change is refused. Resolves when those under way are done. */
   close(): Promise<void> {
+    if (this.#descriptor !== undefined) fs.closeSync(this.#descriptor);
+    this.#descriptor = undefined;
     return new Promise((resolve) => this.#operations.close(resolve));
   }
 }
@@ -106,16 +111,15 @@ export function spaceOf(folder: string): Space | undefined {
   return blocks === 0 ? undefined : { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
 }
 
-/** A refusal, such as a lost permission, doesn't show that anything is gone. The next use of the path reports it. */
-function lookAt(path: string): fs.Stats | 'missing' | 'unknown' {
+/** @returns undefined if that is refused, and on Windows, where nobody could delete an open folder */
+function openFolder(folder: string): number | undefined {
   try {
-    return fs.statSync(path);
-  } catch (error) {
-    return /^(ENOENT|ENOTDIR)$/.test(String(codeOf(error))) ? 'missing' : 'unknown';
+    return process.platform === 'win32' ? undefined : fs.openSync(folder, 'r');
+  } catch {
+    // The next check tries again.
+    return undefined;
   }
 }
-
-const isSameFile = (one: fs.Stats, other: fs.Stats): boolean => one.ino === other.ino && one.dev === other.dev;
 
 /** Asks for write access first, because Windows needs it to sync. */
 function openDescriptor(path: string, mode: number, use: 'read' | undefined): number {
@@ -163,6 +167,10 @@ class Operations {
 
   constructor(what: string) {
     this.#what = what;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   /** Hands an error that has no caller to the next operation that succeeds. */
@@ -233,9 +241,7 @@ const ZEROS = new Uint8Array(16 * BLOCK_BYTES);
 
 class OpenFile implements DiskFile {
   readonly #path: string;
-  readonly #absolute: string;
-  /** What the path led to when the file was opened. On Windows, that may differ from what the descriptor says. */
-  readonly #found: ReturnType<typeof lookAt>;
+  readonly #watched: WatchedPath;
   readonly #descriptor: number;
   #size: number;
   /** Nothing was written from here to the end of the file. */
@@ -247,8 +253,7 @@ class OpenFile implements DiskFile {
 
   constructor(path: string, descriptor: number, ofFolder: Operations) {
     this.#path = path;
-    this.#absolute = resolve(path);
-    this.#found = lookAt(path);
+    this.#watched = new WatchedPath(path);
     this.#ofFolder = ofFolder;
     this.#operations = new Operations(path);
     this.#descriptor = descriptor;
@@ -337,11 +342,7 @@ class OpenFile implements DiskFile {
   }
 
   isGone(): boolean {
-    if (this.#isClosed) return false;
-    const now = lookAt(this.#absolute);
-    if (typeof now === 'string' || typeof this.#found === 'string') return now === 'missing';
-    // Some file systems give an open file a new number.
-    return !isSameFile(now, this.#found) && !isSameFile(now, fs.fstatSync(this.#descriptor));
+    return !this.#isClosed && this.#watched.isGone(this.#descriptor);
   }
 
   close(): void {

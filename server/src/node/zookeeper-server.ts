@@ -17,10 +17,10 @@ import {
   startAdminServer,
   startPrometheus,
 } from './admin-http.ts';
-import { backupMetric } from './backup/backup-note.ts';
 import { BackupHttp } from './backup-http.ts';
 import { DataFolders } from './data-folders.ts';
 import { nodeGzip } from './gzip.ts';
+import { backupMetric } from './health/backup-note.ts';
 import type { HttpHandler } from './http/http-handler.ts';
 import { isLoopback } from './http/relay.ts';
 import { HttpHandlers } from './http-handlers.ts';

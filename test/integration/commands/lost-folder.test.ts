@@ -110,6 +110,14 @@ describe.skipIf(process.platform === 'win32')('a server alone (Windows moves no 
     expect(await (await server.start()).names()).toEqual(['before']);
   });
 
+  it('notices a copy in place of its folder before it has opened a log', async () => {
+    const { server } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
+    await server.start();
+    await sleep(100);
+    replaceWithCopy(server);
+    await untilStranded(server);
+  });
+
   it('has lost no write when its moved folder is put back', async () => {
     const { server } = await serveAlone('tickTime=50');
     fs.renameSync(server.dataLogDir, `${server.dataLogDir}-moved`);
@@ -194,9 +202,11 @@ describe('an ensemble', { tags: ['long'] }, () => {
     for (const server of all) OF_THE_LOG['both folders are deleted'](server);
     for (const server of all) await untilStranded(server);
     const [first, second, third] = all;
+    expect(await zkserver('status', first.zooCfg)).toMatch(new RegExp(`^1 .*serves no clients\\. \\S+ ${GONE}`, 's'));
     await recoverFromMemory(third, 3);
     for (const [at, server] of [first, second].entries()) {
       await server.stop();
+      expect(await zkserver('status', server.zooCfg)).toMatch(/^2 .*myid: ENOENT/s);
       fs.mkdirSync(server.dataDir);
       fs.writeFileSync(join(server.dataDir, 'myid'), `${at + 1}`);
     }
@@ -232,6 +242,17 @@ describe('a server in a program', () => {
     const { client, folder } = await embed((dataDir) => relative(cwd, dataDir));
     onTestFinished(() => process.chdir(cwd));
     process.chdir(join(folder, 'data/version-2'));
+    await sleep(150);
+    expect((await client.create('/after')).path).toBe('/after');
+  });
+
+  it('goes on when the working folder of a relative dataDir is renamed', async () => {
+    const [cwd, { folder }] = [process.cwd(), await ConfiguredServer.alone()];
+    onTestFinished(() => process.chdir(cwd));
+    fs.mkdirSync(join(folder, 'project'));
+    process.chdir(join(folder, 'project'));
+    const { client } = await embed(() => 'data');
+    fs.renameSync(join(folder, 'project'), join(folder, 'renamed'));
     await sleep(150);
     expect((await client.create('/after')).path).toBe('/after');
   });

@@ -13,7 +13,7 @@ import {
   ZooKeeperServer,
   type ZooKeeperServerOptions,
 } from 'zookeeper-server-ts';
-import { noteBackup } from '../../../server/src/node/backup/backup-note.ts';
+import { noteBackup } from '../../../server/src/node/health/backup-note.ts';
 import { TextRunLog } from '../../../server/src/node/run-log.ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';

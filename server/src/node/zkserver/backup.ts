@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
 import { get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
@@ -9,13 +9,13 @@ import { codeOf, decodeConfig, printable, toError, toHex } from 'zookeeper-proto
 import { readBackup } from '../../admin/restore.ts';
 import { isAnyAddress, type ServerConfig } from '../../config/config.ts';
 import { type Done, type Millis, textOf } from '../../ports.ts';
-import { backupNoteIn, noteBackup, noteFailedBackup } from '../backup/backup-note.ts';
 import { STRANDED_HEADER } from '../backup-http.ts';
 import { versionFolder } from '../data-folders.ts';
 import { FileDisk, spaceOf } from '../file-disk.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { nodeGzip } from '../gzip.ts';
+import { backupNoteIn, noteAttempt, noteBackup } from '../health/backup-note.ts';
 import { OpenedFile } from '../readable-file.ts';
 import { CONFIG_FLAGS, findExistingConfig } from './config-source.ts';
 import { readConfig } from './zoo-cfg-file.ts';
@@ -50,11 +50,10 @@ export async function backup(words: readonly string[]): Promise<void> {
   const source = findExistingConfig({ ...flags, name: positionals[0] }, { keepsDefaultData: true });
   // The folder that has `myid` may be gone.
   const { config } = await readConfig(source, { skipsSasl: true, takesAnyId: true });
-  const saved = await saveInto(folder, config, login).catch((error) => {
-    tellServer(config, () => noteFailedBackup(config.dataDir));
-    throw error;
-  });
-  if (!saved.isRescue) tellServer(config, () => noteBackup(config.dataDir, saved.wallMs));
+  // Before the work, which a lack of memory may kill.
+  const canNote = existsSync(config.dataDir) && tellServer(config, () => noteAttempt(config.dataDir));
+  const saved = await saveInto(folder, config, login);
+  if (canNote && !saved.isRescue) tellServer(config, () => noteBackup(config.dataDir, saved.wallMs));
   // The new one is not among these, so it stays even if the clock has gone back.
   const newestFirst = saved.earlier.sort().reverse();
   for (const name of newestFirst.slice(Number(keep) - 1)) {
@@ -97,15 +96,16 @@ async function saveInto(folder: string, config: ServerConfig, login: string): Pr
   return { wallMs, isRescue, earlier: found.filter((each) => each !== name && !each.endsWith(UNCHECKED)) };
 }
 
-/** A backup is good without its note. */
-function tellServer({ dataDir, prometheus }: ServerConfig, note: () => void): void {
-  if (prometheus === undefined) return;
+/** A backup is good without its note. @returns whether there is one */
+function tellServer({ dataDir, prometheus }: ServerConfig, note: () => void): boolean {
+  if (prometheus === undefined) return false;
   try {
     note();
+    return true;
   } catch (error) {
-    console.error(
-      `warning: the server's metrics won't show this run, because ${backupNoteIn(dataDir)} can't be written: ${codeOf(error)}`,
-    );
+    const cause = `${backupNoteIn(dataDir)} can't be written: ${codeOf(error)}`;
+    console.error(`warning: the server's metrics won't show this run, because ${cause}`);
+    return false;
   }
 }
 

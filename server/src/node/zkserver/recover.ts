@@ -196,7 +196,7 @@ function readOwn(disks: Disks, config: ServerConfig, flags: { readonly 'accept-l
     // Files in the wrong folder have a remedy that loses nothing.
     if (!(error instanceof StorageError) || error.code === 'FOLDERS_MIXED') throw error;
     throw new ToolError(
-      `${error.message}\nName a backup with --from${onLoss ? '' : ', or keep what is intact with --accept-loss'}`,
+      `${error.message}\nIf those files are lost, name a backup with --from${onLoss ? '' : ', or keep what is intact with --accept-loss'}`,
     );
   }
 }

@@ -18,11 +18,14 @@ import { type ConfigSource, pidFileIn, readConfig } from './zoo-cfg-file.ts';
 /** A server that doesn't answer within this time counts as not running. */
 const PATIENCE_MS = 10_000;
 
+const SERVES_NOBODY = 'The server answers, but serves no clients.';
 const PROBABLE_REASON = 'It probably has no quorum: see its log.';
 
 /** Asks the server for its role, and prints it as `zkServer.sh status` does. @returns the exit code */
 export async function status(source: ConfigSource): Promise<number> {
-  const { config: configured } = await readConfig(source, { skipsSasl: true });
+  const { config: configured } = await readConfig(source, { skipsSasl: true }).catch((error) =>
+    rejectWithCause(source, error),
+  );
   const { dataDir } = configured;
   const server = await findServer(source.file, { dataDir, pidFile: pidFileIn(dataDir) });
   const config = withNotedPorts(configured, server);
@@ -37,14 +40,28 @@ export async function status(source: ConfigSource): Promise<number> {
   const mode = modeIn(answer);
   console.log(mode ?? `Error contacting service. ${answer.problem ?? 'It is probably not running.'}`);
   // Without a quorum, the standard output stays that of zkServer.sh.
-  const reason = answer.text.split(NOT_SERVING)[1]?.trim();
-  if (reason !== undefined)
-    console.error(`The server answers, but serves no clients. ${printable(reason) || PROBABLE_REASON}`);
+  const reason = reasonIn(answer);
+  if (reason !== undefined) console.error(`${SERVES_NOBODY} ${reason || PROBABLE_REASON}`);
   if (mode === undefined && server !== undefined) console.log(`${dataDir} is in use by ${server.description}.`);
   if (mode !== undefined && server === undefined) {
     console.error(`No known process uses ${dataDir}: this may be the answer of another server.`);
   }
   return mode === undefined ? ExitCode.FAILED : ExitCode.OK;
+}
+
+/** If `myid` is gone with its folder, the advice to write it anew would hide what the running server has to say. */
+async function rejectWithCause(source: ConfigSource, error: unknown): Promise<never> {
+  const { config } = await readConfig(source, { skipsSasl: true, takesAnyId: true });
+  // Otherwise the address would be that of any member.
+  const isOwnPort = [...(config.ensemble?.members ?? [])].every(({ clientAddress }) => clientAddress === undefined);
+  const reason = isOwnPort && reasonIn(await answerOf(config, PATIENCE_MS));
+  throw reason ? new Error(`${SERVES_NOBODY} ${reason}`) : error;
+}
+
+/** Why the server serves no clients: empty if it doesn't say, and undefined if it does serve, or doesn't answer. */
+function reasonIn({ text }: Answer): string | undefined {
+  const reason = text.split(NOT_SERVING)[1];
+  return reason && printable(reason.trim());
 }
 
 /** `Mode: standalone`, for example; undefined if nobody answers on the client port. */

@@ -24,7 +24,7 @@ export function noteBackup(dataDir: string, wallMs: Millis): void {
 }
 
 /** Backups that fail from the first day on need a time too, or no alert would see them. @throws Error with a system code */
-export function noteFailedBackup(dataDir: string): void {
+export function noteAttempt(dataDir: string): void {
   if (!existsSync(backupNoteIn(dataDir))) noteBackup(dataDir, 0);
 }
 
