@@ -11,6 +11,7 @@ const counting = (followers: number, observers = 0) =>
 const follower = (more = '') => ({ srvr: 'Mode: follower', mntr: `zk_quorum_size\t3\n${more}` });
 const terse = (mode: string) => ({ srvr: `Mode: ${mode}`, mntr: REFUSED });
 const SILENT = undefined;
+const OUT = { srvr: 'This ZooKeeper instance is not currently serving requests' };
 
 /** @param answers of servers 1, 2 and so on, which the console asks. Three members vote, and their lines have no client port */
 async function verdictOn(
@@ -64,8 +65,8 @@ describe('a member that is missing', () => {
   });
 
   it('is one that runs without a leader', async () => {
-    const out = { srvr: 'This ZooKeeper instance is not currently serving requests' };
-    expect(await verdictOn([counting(1), follower(), out])).toEqual(alarms('serves no clients', 'Server 3'));
+    expect(await verdictOn([counting(1), follower(), OUT])).toEqual(alarms('serves no clients', 'Server 3'));
+    expect((await verdictOn([follower(), OUT])).alarms).toEqual(alarms('serves no clients').alarms);
   });
 
   it('is one that has stopped answering, whatever else the console sees', async () => {
@@ -95,6 +96,11 @@ describe('a healthy ensemble raises no alarm', () => {
     const all = [terse('leader'), terse('follower'), terse('follower')];
     expect(await verdictOn(all)).toEqual(CALM);
     expect(await verdictOn([...all, SILENT], { known: [4] })).toEqual(CALM);
+  });
+
+  it('if its leader has leaderServes=no', async () => {
+    expect(await verdictOn([OUT, follower(), follower()])).toEqual(CALM);
+    expect(await verdictOn([OUT, terse('follower'), terse('follower')])).toEqual(CALM);
   });
 
   it('if it is one standalone server', async () => {

@@ -21,11 +21,13 @@ export function diagnose(reported: readonly ServerStatus[], background: Backgrou
     }))
     .sort((a, b) => problemsOf(b).length - problemsOf(a).length);
   const { problems: ofMembers, hidden, blindSpot } = takeCensus(servers, background);
+  const quiet = quietLeaderOf(servers, background);
   const problems = [
     ...problemsOfQuorum(servers),
     ...ofMembers,
-    ...servers.filter((server) => !hidden.includes(server)).flatMap(problemsOf),
+    ...servers.filter((server) => !hidden.includes(server) && server !== quiet).flatMap(problemsOf),
     ...hidden.map(hintOfHidden),
+    ...(quiet === undefined ? [] : [hintOfQuietLeader(quiet)]),
     ...hintsFor(servers),
   ].sort((a, b) => Number(b.level === 'error') - Number(a.level === 'error'));
   return { servers, problems, blindSpot };
@@ -57,6 +59,25 @@ function problemsOfQuorum(servers: readonly ServerStatus[]): Problem[] {
     ? [{ level: 'error', text: `${heads.join(' and ')} each lead. They may belong to different ensembles.` }]
     : [];
 }
+
+/**
+ * With `leaderServes=no`, the leader answers like a server without a quorum. If all other voters follow, nobody else can
+ * be their leader.
+ */
+function quietLeaderOf(servers: readonly ServerStatus[], { members }: Background): ServerStatus | undefined {
+  const followers = servers.filter(({ role }) => role === 'follower');
+  const voters = followers[0]?.figures.voters ?? members.filter(({ isObserver }) => !isObserver).length;
+  const [only, ...others] = servers.filter(({ role }) => role === 'not serving');
+  const hasLeader = servers.some(({ role }) => role === 'leader');
+  return !hasLeader && others.length === 0 && followers.length > 0 && followers.length === voters - 1
+    ? only
+    : undefined;
+}
+
+const hintOfQuietLeader = ({ address }: ServerStatus): Problem => ({
+  level: 'hint',
+  text: `${address} serves no clients, and all other voters follow: it leads with leaderServes=no.`,
+});
 
 function problemsOf({ address, role, failure, refusedWords, figures }: ServerStatus): Problem[] {
   if (failure !== undefined) return [{ level: 'error', text: `${address} is unreachable: ${failure}.` }];

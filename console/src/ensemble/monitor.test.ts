@@ -48,6 +48,14 @@ it('sees no lag right after an election', async () => {
   expect(servers.map(({ figures }) => figures.lag)).toEqual([0, 0]);
 });
 
+it('asks a server once that the connect string names twice', async () => {
+  const closing = new AbortController();
+  const monitor = new Monitor([{ host: 'localhost', port: 0 }, at(0)], answering(['Mode: standalone']), closing.signal);
+  await monitor.setMembers([]);
+  await monitor.run(() => closing.abort());
+  expect([monitor.status.servers.length, monitor.lastingProblems]).toEqual([1, []]);
+});
+
 it('ignores the members behind a tunnel', async () => {
   expect((await statusOf(['Mode: follower'], [at(1), at(2)])).servers).toHaveLength(1);
 });

@@ -6,7 +6,7 @@ import { messageOf } from '../wording.ts';
 import { isSilent } from './census.ts';
 import { diagnose, transactionsBetween } from './diagnosis.ts';
 import { ask, clientsIn, isNotServing, isRefusal, toServerStatus, type Word } from './four-letter-words.ts';
-import { type ListedMember, locate } from './listed-members.ts';
+import { type ListedMember, locate, withoutTwins } from './listed-members.ts';
 
 const ROUND_MS = 2000;
 /** The words, and the rounds from one question to the next. Apache ZooKeeper logs each question. */
@@ -32,6 +32,8 @@ export class Monitor {
   readonly #transport: Transport;
   readonly #signal: AbortSignal;
   readonly #named: readonly Server[];
+  /** The named ones that are only another name for an earlier one. */
+  #twins: readonly Server[] = [];
   #discovered: readonly Server[] = [];
   #members: readonly ListedMember[] = [];
   /** The addresses that have ever answered as a server. */
@@ -55,7 +57,8 @@ export class Monitor {
 
   /** Takes the list of members, and from now on also asks those that the connect string does not name. */
   async setMembers(members: readonly ListedMember[]): Promise<void> {
-    const named = this.#named.map(({ address }) => address);
+    const named = await withoutTwins(this.#named.map(({ address }) => address));
+    this.#twins = this.#named.filter(({ address }) => !named.includes(address));
     this.#members = await locate(members, named);
     const others = this.#members.flatMap(({ address }) => (address && !named.includes(address) ? [address] : []));
     this.#discovered = others.map((address) => ({ address, answers: {} }));
@@ -86,7 +89,7 @@ export class Monitor {
   }
 
   get #servers(): Server[] {
-    return [...this.#named, ...this.#discovered];
+    return [...this.#named.filter((server) => !this.#twins.includes(server)), ...this.#discovered];
   }
 
   async #ask(server: Server, round: number): Promise<ServerStatus> {
