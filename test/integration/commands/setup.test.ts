@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
 import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { requireNoUnit } from '../../../server/src/node/setup/installed-folder.ts';
 import { readZooCfg } from '../../../server/src/node/zkserver/zoo-cfg-file.ts';
 import { useFreePorts } from '../../support/server/set-up.fixture.ts';
 import { authority, inDays } from '../../support/server/tls.fixture.ts';
@@ -266,4 +267,33 @@ it("the metrics follow the server's renewal, and show each client's earliest end
   expect(await ends()).toEqual({ client: renewed, quorum: renewed, 'CN=application': earlier });
   await first.close();
   await expect.poll(ends).toMatchObject({ 'CN=application': renewed });
+});
+
+it.for(['start', 'restart'])('%s refuses an installed folder, however it is named', async (command, { skip }) => {
+  skip(process.platform === 'win32', 'it makes symbolic links');
+  await setup('zk1.example');
+  const folder = join(out, 'zk1.example');
+  fs.writeFileSync(join(folder, 'member'), `${/^member='(.*)'/m.exec(read('zk1.example/install.sh'))[1]}\n`);
+  fs.symlinkSync(folder, join(out, 'link'));
+  fs.symlinkSync(join(folder, 'zoo.cfg'), join(out, 'link.cfg'));
+  const refusal = new RegExp(`^1 .*sudo systemctl ${command} zkserver`, 's');
+  for (const file of ['zk1.example/zoo.cfg', 'link/zoo.cfg', 'link.cfg'])
+    expect(await zkserver(command, join(out, file))).toMatch(refusal);
+  vi.stubEnv('ZOOCFGDIR', folder);
+  expect(await zkserver(command)).toMatch(refusal);
+  vi.stubEnv('ZOOCFGDIR', '');
+  expect(await zkserver('--config', folder, command)).toMatch(refusal);
+  expect(await zkserver('stop', join(folder, 'zoo.cfg'))).toMatch(/^0 /);
+});
+
+it('another file or folder with the name "member" marks no installation', async () => {
+  await setup('zk1.example');
+  const [file, member] = ['zoo.cfg', 'member'].map((name) => join(out, 'zk1.example', name));
+  const start = () => requireNoUnit(file, 'start');
+  expect(start).not.toThrow();
+  fs.writeFileSync(member, 'server 1 of ensemble production\n');
+  expect(start).not.toThrow();
+  fs.rmSync(member);
+  fs.mkdirSync(member);
+  expect(start).not.toThrow();
 });

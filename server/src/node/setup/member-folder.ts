@@ -4,6 +4,7 @@ import { digestId } from '../../request/authenticate.ts';
 import { systemHash } from '../system-hash.ts';
 import type { Authorities } from './authority.ts';
 import { HOME, installScript, USER } from './install-script.ts';
+import { memberLine } from './installed-folder.ts';
 import type { Files } from './output.ts';
 import { CLIENT_PORT, isLocal, OPERATOR, type Plan } from './plan.ts';
 
@@ -21,7 +22,7 @@ export function memberFolder(host: string, plan: Plan, { members, clients }: Aut
     'zkserver.service': SERVICE,
     'zkserver-backup.service': BACKUP_SERVICE,
     'zkserver-backup.timer': backupTimer(Math.floor(4 + (24 * (id - 1)) / plan.hosts.length) % 24),
-    'install.sh': installScript(`server ${id} of ensemble ${members.certificate.serialNumber.slice(-8)}`),
+    'install.sh': installScript(memberLine(id, members.certificate.serialNumber)),
   };
 }
 

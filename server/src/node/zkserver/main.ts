@@ -4,6 +4,7 @@ import { FULL_VERSION } from '../../admin/version.ts';
 import { ConfigError } from '../../config/config.ts';
 import type { HttpHandler } from '../http/http-handler.ts';
 import { FOREGROUND } from '../lock/pid-file.ts';
+import { requireNoUnit } from '../setup/installed-folder.ts';
 import { backup } from './backup.ts';
 import { cleanup } from './cleanup.ts';
 import { CONFIG_FLAGS, type ConfigArguments, findConfig, lackOf } from './config-source.ts';
@@ -79,6 +80,7 @@ export async function main(words: readonly string[], httpHandlers?: readonly Htt
       if (lack !== undefined) throw new ConfigError(`${lack}\n${USAGE}`);
       console.error(`Using config: ${source.file ?? ENVIRONMENT}`);
       for (const warning of source.warnings ?? []) console.error(warning);
+      if (command === 'start' || command === 'restart') requireNoUnit(source.file, command);
       return await run(source);
     }
   } catch (error) {
