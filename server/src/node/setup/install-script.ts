@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { HOW_TO_REPLACE } from './plan.ts';
 
 /** Where a machine keeps its folder, with the data and the backups. */
@@ -7,9 +8,11 @@ export const USER = 'zkserver';
 /**
  * The script that installs a machine's folder: at first, after a renewal, and on a new disk.
  * @param member tells this folder from those of other members and ensembles
+ * @param service the text of the server's unit, unless somebody edits it
  */
-export const installScript = (member: string): string => `#!/bin/sh
+export const installScript = (member: string, service: string): string => `#!/bin/sh
 # Installs this folder as ${HOME}, and starts the server unless it runs. It never changes data.
+# With invalid settings, it changes nothing.
 # Give --new only when the whole ensemble is new: it allows one start without data.
 set -eu
 cd "$(dirname "$0")"
@@ -19,6 +22,7 @@ PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 member='${member}'
 home=${HOME}
 user=${USER}
+units=/etc/systemd/system
 
 fail() { echo "$*" >&2; exit 1; }
 runs() { systemctl is-active --quiet zkserver.service; }
@@ -34,9 +38,70 @@ fi
 if [ -e $home/data/myid ] && ! cmp -s data/myid $home/data/myid; then
   fail "This folder is for $member, and $home/data/myid has another number. $own"
 fi
-id $user > /dev/null 2>&1 || useradd --system --user-group --home-dir $home --shell /bin/false $user
-as_user zkserver backup --help > /dev/null ||
-  fail "The user $user can't run a current zkserver. Install Node and this package for all users, not below a home folder."
+
+# stays FILE FOLDER succeeds if the file was edited on this machine.
+stays() { [ -e "$2/$1" ] && ! cmp -s "$1" "$2/$1" && ! cmp -s "$2/$1" "$home/.installed/$1"; }
+# each_setting COMMAND calls it with FILE FOLDER OWNER MODE.
+each_setting() {
+  for file in zoo.cfg trusted-members.pem trusted-clients.pem; do $1 $file $home root 644; done
+  for file in server.pem backup.login; do $1 $file $home $user 600; done
+  [ ! -e java.env ] || $1 java.env $home $user 600
+}
+require_package() {
+  as_user zkserver backup --help > /dev/null ||
+    fail "The user ${USER} can't run a current zkserver. Install Node and this package for all users, not below a home folder."
+}
+
+# Until the check has passed, root stands in for a user that doesn't exist yet.
+id $user > /dev/null 2>&1 || user=root
+require_package
+# The package of version 0.3.0 can check no certificates, and can't tell why a member doesn't serve.
+if as_user zkserver install-step > /dev/null 2>&1; then check='install-step check'; else check=print-cmd; fi
+
+# The trial is $home as it will be: the new files, and links to all that stays.
+trial=$(mktemp -d $home.trial-XXXXXX)
+trap 'rm -rf "$trial"' EXIT
+trap 'exit 1' HUP INT TERM
+install -d -m 755 "$trial" "$trial/data"
+install -m 644 data/myid "$trial/data"
+for path in $home/* $home/.[!.]* $home/data/* $home/data/.[!.]*; do
+  link=$trial\${path#"$home"}
+  if [ -e "$path" ] || [ -L "$path" ] && [ ! -e "$link" ]; then ln -s "$path" "$link"; fi
+done
+try() { stays "$1" "$2" || { rm -f "$trial/$1"; install -o "$3" -m "$4" "$1" "$trial/$1"; }; }
+each_setting try
+# Full paths into $home must lead to the new files too.
+for file in zoo.cfg java.env; do
+  [ -e "$trial/$file" ] || continue
+  cp -pL --remove-destination "$trial/$file" "$trial/$file.trial"
+  LC_ALL=C sed -E "s#(^|[^[:alnum:]._/])$home([^[:alnum:]._-]|\\$)#\\1$trial\\2#g" "$trial/$file" > "$trial/$file.trial"
+  mv "$trial/$file.trial" "$trial/$file"
+done
+
+# accepts FOLDER prints why the server would not start there.
+accepts() { as_user env -C "$1" zkserver $check zoo.cfg 2>&1 > /dev/null; }
+# A unit can give the server variables and rights that the check lacks.
+has_own_unit() {
+  [ -d $units/zkserver.service.d ] || stays zkserver.service $units ||
+    [ "$(sha256sum < zkserver.service)" != '${createHash('sha256').update(service).digest('hex')}  -' ]
+}
+if ! faults=$(accepts "$trial"); then
+  echo "$faults" | sed "/^Using config/d; s#$trial#$home#g" >&2
+  for file in zoo.cfg java.env server.pem trusted-members.pem trusted-clients.pem; do
+    if stays $file $home; then echo "$home/$file was edited on this machine, and counts in place of the new one." >&2; fi
+  done
+  if ! has_own_unit || accepts $home > /dev/null; then
+    fail 'The server would not start with these settings, so nothing is changed. Correct them, and run this again.'
+  fi
+  echo "The settings are unchecked: you have changed zkserver.service, which may supply what is missing." >&2
+fi
+rm -rf "$trial"
+
+if [ $user = root ]; then
+  user=${USER}
+  useradd --system --user-group --home-dir $home --shell /bin/false $user
+  require_package
+fi
 
 # A server whose disk was wiped under it would go on confirming writes.
 if [ ! -e $home/data/myid ] && runs; then systemctl stop zkserver.service; fi
@@ -48,11 +113,11 @@ echo "$member" > $home/member
 
 # put FILE FOLDER OWNER MODE replaces a file in one step, unless it was edited on this machine.
 put() {
+  if stays "$1" "$2"; then
+    echo "$2/$1 was edited, and stays. To replace it, move it away and run this again." >&2
+    return
+  fi
   if [ -e "$2/$1" ] && ! cmp -s "$1" "$2/$1"; then
-    if ! cmp -s "$2/$1" "$home/.installed/$1"; then
-      echo "$2/$1 was edited, and stays. To replace it, move it away and run this again." >&2
-      return
-    fi
     case $1 in zoo.cfg | java.env | zkserver.service) echo "$1 has changed. On one member at a time: sudo systemctl restart zkserver" ;; esac
   fi
   install -o "$3" -m "$4" "$1" "$2/$1.unfinished"
@@ -60,10 +125,8 @@ put() {
   mv "$2/$1.unfinished" "$2/$1"
   cp "$1" "$home/.installed/$1"
 }
-for file in zoo.cfg trusted-members.pem trusted-clients.pem; do put $file $home root 644; done
-for file in server.pem backup.login; do put $file $home $user 600; done
-[ ! -e java.env ] || put java.env $home $user 600
-for file in zkserver.service zkserver-backup.service zkserver-backup.timer; do put $file /etc/systemd/system root 644; done
+each_setting put
+for file in zkserver.service zkserver-backup.service zkserver-backup.timer; do put $file $units root 644; done
 systemctl daemon-reload
 
 if [ $# -gt 0 ] && [ -e $home/data/version-2/currentEpoch ]; then
@@ -81,7 +144,16 @@ for _ in $(seq 60); do
   answer=$(as_user zkserver status $home/zoo.cfg 2>&1) || true
   sleep 1
   runs || fail "The server has failed. $log"
-  case $answer in *'Mode: '* | *'The server answers'*) echo "Installed $member. $log"; exit ;; esac
+  case $answer in *'Mode: '* | *'The server answers'*) ;; *) continue ;; esac
+  if [ "$check" = print-cmd ]; then
+    state=$(echo "$answer" | grep -E '^(Mode: |The server answers)')
+  elif ! state=$(as_user env -C $home zkserver install-step state zoo.cfg 2>&1); then
+    fail "The files of $member are in place, but it does not serve: $state
+$log"
+  fi
+  echo "Installed $member. $state
+$log"
+  exit
 done
 fail "$answer
 The server runs, but does not answer yet. $log"

@@ -22,7 +22,7 @@ export function memberFolder(host: string, plan: Plan, { members, clients }: Aut
     'zkserver.service': SERVICE,
     'zkserver-backup.service': BACKUP_SERVICE,
     'zkserver-backup.timer': backupTimer(Math.floor(4 + (24 * (id - 1)) / plan.hosts.length) % 24),
-    'install.sh': installScript(memberLine(id, members.certificate.serialNumber)),
+    'install.sh': installScript(memberLine(id, members.certificate.serialNumber), SERVICE),
   };
 }
 

@@ -12,9 +12,10 @@ import { printCommand, start, stop } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
 import { startForeground } from './foreground.ts';
 import { initialize } from './initialize.ts';
+import { memoryPlanOf } from './memory.ts';
 import { recover } from './recover.ts';
-import { status } from './status.ts';
-import { type ConfigSource, ENVIRONMENT, readConfig } from './zoo-cfg-file.ts';
+import { modeOf, status } from './status.ts';
+import { type ConfigSource, ENVIRONMENT, readConfig, readZooCfg } from './zoo-cfg-file.ts';
 
 /**
  * The `zkserver` command, with the subcommands of Apache ZooKeeper's `zkServer.sh`. A failure prints one line on stderr
@@ -112,9 +113,21 @@ async function restart(source: ConfigSource): Promise<number> {
 
 /** Loaded on demand, because a server without TLS must not load the code for certificates. */
 const setup = async (words: readonly string[]): Promise<void> => (await import('../setup/setup.ts')).setup(words);
+const installStep = async (words: readonly string[]): Promise<void> =>
+  (await import('../setup/install-step.ts')).installStep(words, {
+    async readForStart(file) {
+      const configuration = await readZooCfg(file);
+      memoryPlanOf(configuration);
+      return configuration.config;
+    },
+    readForStatus: async (file) => (await readZooCfg(file, { skipsSasl: true })).config,
+    modeOf,
+  });
 
 /** Like Apache ZooKeeper's scripts for the folders, these exit with 1 on any failure. */
-const FOLDER_TOOLS = new Map(Object.entries({ setup, backup, initialize, cleanup, recover }));
+const FOLDER_TOOLS = new Map(
+  Object.entries({ setup, 'install-step': installStep, backup, initialize, cleanup, recover }),
+);
 
 /** Commands about a server in another process. */
 const ON_A_SERVER: ReadonlyMap<string, (source: ConfigSource) => Promise<number>> = new Map([
