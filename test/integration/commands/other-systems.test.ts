@@ -123,13 +123,13 @@ const COMMANDS: [what: string, () => Promise<string[]>, { linux: string[]; win32
     {
       linux: [
         String.raw`scp -r 'Tom'\''s/a' a: && ssh -t a sudo sh a/install.sh --new`,
-        "ssh -t a 'sudo zkserver status /var/lib/zkserver/zoo.cfg && sudo systemctl start zkserver-backup'",
+        "ssh -t a 'sudo env PATH=/usr/local/bin:/usr/bin:/bin zkserver status /var/lib/zkserver/zoo.cfg && sudo systemctl start zkserver-backup'",
         String.raw`npx zkcli -server a:2281,b:2281,c:2281 -client-configuration 'Tom'\''s/operator/client.properties' ls /`,
       ],
       win32: [
         `scp -r "Tom's/a" a:`,
         'ssh -t a sudo sh a/install.sh --new',
-        'ssh -t a "sudo zkserver status /var/lib/zkserver/zoo.cfg && sudo systemctl start zkserver-backup"',
+        'ssh -t a "sudo env PATH=/usr/local/bin:/usr/bin:/bin zkserver status /var/lib/zkserver/zoo.cfg && sudo systemctl start zkserver-backup"',
         `npx zkcli -server "a:2281,b:2281,c:2281" -client-configuration "Tom's/operator/client.properties" ls /`,
       ],
     },

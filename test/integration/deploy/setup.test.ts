@@ -1,4 +1,4 @@
-/** Follows the steps that `zkserver setup` prints, and those of docs/operate/production.md, as they stand. */
+/** Follows the steps that `zkserver setup` prints, and those of production.md and machines.md in the manual, as they stand. */
 // @module-tag long
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,18 +8,21 @@ import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished
 import { blocksOf } from '../../support/manual/blocks.fixture.ts';
 import { isSkipped } from '../../support/process/needed-programs.fixture.ts';
 import { whyNoNamespaces } from '../ensemble/network-namespaces.fixture.ts';
-import { installPackage, Machines } from './machines.fixture.ts';
+import { installPackage, Machines, whyNoSystemd } from './machines.fixture.ts';
 import { REPOSITORY } from './rendering.fixture.ts';
 
 const HOSTS = ['zk1.example', 'zk2.example', 'zk3.example'];
 const HOME = '/var/lib/zkserver';
+const ZKSERVER = 'env PATH=/usr/local/bin zkserver';
 /** For what must not happen. An election takes a fraction of this time. */
 const OBSERVATION_MS = 4000;
 const timeout = 400_000;
 
-const sections = readFileSync(join(REPOSITORY, 'docs/operate/production.md'), 'utf8').split(/^#+ /m);
+const sections = ['production', 'machines'].flatMap((page) =>
+  readFileSync(join(REPOSITORY, `docs/operate/${page}.md`), 'utf8').split(/^#+ /m),
+);
 const section = (title) => sections.find((each) => each.startsWith(`${title}\n`));
-const ofManual = (title) => blocksOf('sh', section(title))[0].trim();
+const ofManual = (title, at = 0) => blocksOf('sh', section(title))[at].trim().replace('git+CLONE_URL', tarball);
 const commandsIn = (output, pattern) => output.match(/(?<=^ {5}).*/gm).filter((line) => pattern.test(line));
 
 /** The lines of the written program that connect, and then others. */
@@ -48,10 +51,11 @@ const HOLD = `const held = await new (await import('curator-ts')).InterProcessMu
   console.log('holds');`;
 
 let installation: string;
+let tarball: string;
 let machines: Machines;
 
 const on = (host, command) => machines.type(`ssh ${host} '${command}'`);
-const status = (host) => on(host, `sudo zkserver status ${HOME}/zoo.cfg`).catch(String);
+const status = (host) => on(host, `sudo ${ZKSERVER} status ${HOME}/zoo.cfg`).catch(String);
 const untilServing = (hosts) => Promise.all(hosts.map((host) => expect.poll(() => status(host)).toContain('Mode: ')));
 const bootAll = (hosts) => Promise.all(hosts.map((host) => machines.boot(host)));
 
@@ -76,6 +80,39 @@ async function setUp(hosts, command = `npx zkserver setup ${hosts.join(' ')}`) {
   await untilServing(hosts);
   return steps;
 }
+
+/** Its `write` adds a znode, and `expectAll` finds all that were confirmed, on each of these members. */
+function ledger() {
+  const confirmed: string[] = [];
+  return {
+    async write(name) {
+      await call(`await client.create('/ledger/${name}', { parents: true })`);
+      confirmed.push(name);
+    },
+    async expectAll(hosts) {
+      await untilServing(hosts);
+      for (const host of hosts) {
+        const zkcli = `npx zkcli -server ${host}:2281 -client-configuration ensemble/operator/client.properties`;
+        expect(await machines.type(`${zkcli} -waitforconnection ls /ledger`)).toContain(
+          `[${confirmed.toSorted().join(', ')}]`,
+        );
+      }
+    },
+  };
+}
+
+const backUp = (host) => on(host, 'sudo systemctl start zkserver-backup');
+const install = (host) => machines.type(`scp -r ensemble/${host} ${host}: && ssh ${host} sudo sh ${host}/install.sh`);
+const reboot = (hosts) => Promise.all(hosts.map((host) => machines.boot(host, { keepsDisk: true })));
+const unitState = (host) => on(host, 'sudo systemctl show --value -p ActiveState -p UnitFileState zkserver');
+
+/** A folder stands in for the disk. */
+const attachDisk = (host, name) =>
+  on(
+    host,
+    `sudo mkdir /var/lib/${name} /mnt/${name} && echo /var/lib/${name} /mnt/${name} none bind,nofail | sudo tee -a /etc/fstab &&
+    sudo mount /mnt/${name}`,
+  );
 
 async function expectToLead(steps) {
   const application = await machines.launch(commandsIn(steps, /^node/)[0]);
@@ -103,22 +140,27 @@ async function consoleShows(steps, path) {
   return atob(base64);
 }
 
-describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'], whyNoNamespaces()))(
+describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'], whyNoNamespaces() ?? whyNoSystemd()))(
   'zkserver setup',
   { timeout },
   () => {
     beforeAll(async () => {
       installation = mkdtempSync(join(tmpdir(), 'setup-'));
-      await installPackage(installation);
+      tarball = await installPackage(installation);
     });
     afterAll(() => rmSync(installation, { recursive: true, force: true }));
 
     it('leads to an ensemble that refuses strangers, and whose renewal costs no lock', async () => {
       await startMachines(HOSTS);
       expect(await machines.type('id -u')).not.toBe('0\n');
-      const steps = await setUp(HOSTS, ofManual('Go to production'));
-      expect(steps).toContain(ofManual('Start the members'));
-      expect((await typeAll(commandsIn(steps, /^ssh/))).match(/^(Mode|saved)/gm)).toHaveLength(6);
+      for (const host of HOSTS) await on(host, 'sudo rm -r /usr/local/bin/zk* /usr/local/lib/node_modules/curator-ts');
+      const writing = `rm -r node_modules package*.json\n${ofManual('Write the folders')}`;
+      const steps = await setUp(HOSTS, `${writing}\n${ofManual('Start the members')}`);
+      expect(steps).toContain(ofManual('Start the members', 1));
+      for (const command of ['zkserver version', 'npm --version', '/usr/local/bin/zkserver version'])
+        await expect(on(HOSTS[0], `sudo ${command}`)).rejects.toThrow(/: (1|126|127)\n/);
+      expect((await typeAll(commandsIn(steps, /^ssh/))).match(/^Mode/gm)).toHaveLength(3);
+      for (const host of HOSTS) await expect.poll(() => machines.journal(host)).toMatch(/^saved/m);
       const application = await expectToLead(steps);
       expect(await typeAll(commandsIn(steps, /^npx zkcli/))).toContain('[application, zookeeper]');
       expect(await consoleShows(steps, '/zookeeper/config')).toContain('server.3=zk3.example');
@@ -127,7 +169,7 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       expect(await on(first, 'cd /etc/systemd/system; ls -d *.wants/zk*')).toBe(
         'multi-user.target.wants/zkserver.service\ntimers.target.wants/zkserver-backup.timer\n',
       );
-      expect(await on(first, 'ps -o user= -p $(cat /run/zkserver.service.pid)')).toBe('zkserver\n');
+      expect(await on(first, 'ps -o user= -p $(sudo systemctl show --value -p MainPID zkserver)')).toBe('zkserver\n');
       expect(await on(first, `grep -rlsE "PRIVATE KEY|^backup:|application/example" ${HOME} || true`)).toBe('');
       const open = (await on(first, 'ss -Hltn')).match(/\S+:\d+/g).filter((each) => !/:[23]888$/.test(each));
       expect(open.sort()).toEqual(['*:2281', '127.0.0.1:7000', '127.0.0.1:8080']);
@@ -186,11 +228,15 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       expect(await call(DUMP)).toBe(data);
 
       await expect(machines.type(`echo earlier > backup; ${ofManual('Backups')}`)).rejects.toThrow(
-        'file: there is no backup',
+        /file: there is no backup.*no member gave a backup/s,
       );
       expect(await machines.type('cat backup')).toBe('earlier\n');
-      await on('zk1.example', 'sudo systemctl start zkserver-backup');
-      await machines.type(ofManual('Backups'));
+      await backUp('zk3.example');
+      await call("await client.create('/shop/later')");
+      const later = await call(DUMP);
+      await backUp('zk2.example');
+      await machines.powerOff('zk1.example');
+      expect(await machines.type(ofManual('Backups'))).toContain('zk1.example gave no backup');
       await bootAll(HOSTS);
       await typeAll(commandsIn(await machines.type(ofManual('Renew the certificates')), /^scp/));
       for (const host of HOSTS) await expect.poll(() => status(host)).toContain('no quorum');
@@ -198,9 +244,176 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       for (const host of HOSTS) expect(await status(host)).toContain('no quorum');
 
       await bootAll(HOSTS);
-      await machines.type(`rm -r ensemble; ${ofManual('Go to production')}\n${ofManual('Restore a backup')}`);
+      await machines.type(`rm -r ensemble; ${ofManual('Write the folders')}\n${ofManual('On new machines')}`);
       await untilServing(HOSTS);
-      expect(await call(DUMP)).toBe(data);
+      expect(await call(DUMP)).toBe(later);
+    });
+
+    it('restores on the same machines, and reports a member that stays out until it has rejoined', async () => {
+      await startMachines(HOSTS);
+      await setUp(HOSTS);
+      const writes = ledger();
+      await writes.write('saved');
+      await backUp('zk3.example');
+      await machines.type(ofManual('Backups'));
+      await call("await client.create('/ledger/mistake')");
+      await machines.type(ofManual('On the same machines'));
+      await writes.expectAll(HOSTS);
+      expect(await on('zk1.example', `sudo grep -rl mistake ${HOME}/data`)).toContain('/aside-');
+      expect(await install('zk2.example')).toMatch(/^Installed server 2 .* It serves as (leader|follower)\.$/m);
+
+      await writes.write('restored');
+      await on('zk2.example', `cd ${HOME} && sudo systemctl stop zkserver && sudo mv data new && sudo mv data-* data`);
+      const refusal = await install('zk2.example').then(() => 'exit 0', String);
+      expect(refusal).toContain('does not serve: this server stays out: another ensemble runs at');
+      expect(refusal).not.toContain('Installed');
+      await machines.type(ofManual('Let a member rejoin'));
+      await writes.expectAll(HOSTS);
+    });
+
+    it('upgrades the package, one member at a time', async () => {
+      await startMachines(HOSTS);
+      await setUp(HOSTS);
+      const writes = ledger();
+      await writes.write('before');
+      await machines.type(program('hold', HOLD));
+      const holder = await machines.launch('node ensemble/application/hold.mjs');
+      await expect.poll(holder.output).toBe('holds\n');
+      const former = '/usr/local/lib/node_modules/curator-ts/former';
+      for (const host of HOSTS) await on(host, `sudo touch ${former}`);
+      await machines.type('touch curator-ts-0.3.0.tgz');
+      expect(await machines.type(ofManual('Upgrade the package'))).not.toContain('edited');
+      for (const host of HOSTS) {
+        await on(host, `test ! -e ${former}`);
+        expect(machines.journal(host).match(/^Started zkserver.service/gm)).toHaveLength(2);
+      }
+      await writes.expectAll(HOSTS);
+      expect(holder.output()).toBe('holds\n');
+    });
+
+    it('grows from one machine to three and shrinks again, with the writes since the last backup', async () => {
+      const [first, second, third] = HOSTS;
+      const step = (at) => ofManual('Change the number of machines', at);
+      await startMachines(HOSTS);
+      await setUp([first]);
+      const writes = ledger();
+      await writes.write('saved');
+      await backUp(first);
+      await writes.write('alone');
+      await on(first, `echo maxClientCnxns=99 | sudo tee -a ${HOME}/zoo.cfg`);
+      await machines.type([1, 3, 4].map(step).join('\n'));
+      await writes.expectAll(HOSTS);
+
+      await backUp(third);
+      await writes.write('together');
+      const zxids = async () => (await machines.type(step(0))).match(/(?<=zxid" ?: ?)\d+/g);
+      await expect.poll(async () => new Set(await zxids()).size).toBe(1);
+      expect(
+        (await machines.type(step(0)))
+          .match(/leader|follower/g)
+          .sort()
+          .join(),
+      ).toBe('follower,follower,leader');
+      await machines.type([2, 3, 4].map(step).join('\n'));
+      await writes.expectAll([third]);
+      await writes.write('shrunk');
+      await machines.type(ofManual('Retire a host'));
+      await reboot(HOSTS);
+      await writes.expectAll([third]);
+      for (const host of [first, second]) expect(await unitState(host)).toBe('inactive\ndisabled\n');
+    });
+
+    it('moves the data and then the log to other disks, and starts only with them', async () => {
+      const [host] = HOSTS;
+      await startMachines([host]);
+      await setUp([host]);
+      const writes = ledger();
+      for (const [disk, title] of [
+        ['data-disk', 'Use another disk'],
+        ['log-disk', 'Give the log its own disk'],
+      ]) {
+        await backUp(host);
+        await writes.write(`before-${disk}`);
+        await expect(machines.type(ofManual(title))).rejects.toThrow(`/mnt/${disk}`);
+        await attachDisk(host, disk);
+        expect(await machines.type(ofManual(title))).not.toContain('edited');
+        await expect(machines.type(ofManual(title))).rejects.toThrow(/already\.\n$/);
+        await writes.expectAll([host]);
+        await writes.write(`on-${disk}`);
+        expect(await on(host, `sudo grep -rl on-${disk} /var/lib/${disk}`)).toContain('/log.');
+        await reboot([host]);
+        await writes.expectAll([host]);
+      }
+      await on(
+        host,
+        'sudo cp /etc/fstab fstab && sudo sed -i "s#^/var/lib/log-disk.*#none /mnt/log-disk broken nofail#" /etc/fstab',
+      );
+      await reboot([host]);
+      expect(await unitState(host)).toBe('inactive\nenabled\n');
+      await on(host, 'sudo cp fstab /etc/fstab');
+      await reboot([host]);
+      await writes.expectAll([host]);
+
+      await backUp(host);
+      await machines.type(ofManual('Backups'));
+      await machines.type(ofManual('On the same machines').replace(/others='.*'/, "others=''"));
+      await writes.expectAll([host]);
+    });
+
+    it('changes nothing for invalid settings, and checks those that will count', async () => {
+      const [host] = HOSTS;
+      await startMachines([host]);
+      const steps = await machines.type(`npx zkserver setup ${host}; cp -r ensemble/${host} good`);
+      const edit = (command) =>
+        machines.type(`rm -r ensemble/${host}; cp -r good ensemble/${host}; cd ensemble/${host}; ${command}`);
+      const files = () =>
+        on(
+          host,
+          `sudo find /etc/passwd /etc/systemd/system ${HOME}* -name data -prune -o -type f -exec cksum {} + || true`,
+        );
+      async function expectRefusal(reason) {
+        const before = await files();
+        await expect(install(host)).rejects.toThrow(new RegExp(`${reason}.*so nothing is changed`, 's'));
+        expect(await files()).toBe(before);
+      }
+      const invalid = "echo 'maxClientCnxns=200 # more' >> zoo.cfg";
+      await edit(invalid);
+      await expectRefusal('zoo.cfg:\\d+: maxClientCnxns');
+      await edit(`sed -i 's#=server.pem#=${HOME}/server.pem#' zoo.cfg`);
+      expect(await typeAll(commandsIn(steps, /^scp/))).toContain('It serves as leader.');
+
+      for (const [command, reason] of [
+        [invalid, 'maxClientCnxns'],
+        ['echo > trusted-members.pem', `${HOME}/trusted-members.pem`],
+        [`sed -i 's#=server.pem#=${HOME}/server.pem#' zoo.cfg; sed -i 2d server.pem`, `${HOME}/server.pem`],
+        ["echo 'eval x' > java.env", `${HOME}/java.env`],
+      ]) {
+        await edit(command);
+        await expectRefusal(reason);
+      }
+      await on(host, `rm ${host}/java.env`);
+
+      // The machine's zoo.cfg counts, and names files that only the machine has.
+      await on(
+        host,
+        `cd ${HOME} && sudo cp -p server.pem own.pem && sudo cp trusted-clients.pem ../clients.pem &&
+        sudo sed -i "s#^ssl.keyStore.location=.*#ssl.keyStore.location=own.pem#; s#=trusted-clients.pem#=../clients.pem#" zoo.cfg`,
+      );
+      await edit(invalid);
+      expect(await install(host)).toMatch(/It serves as leader.*zoo.cfg was edited, and stays/s);
+      await edit('true');
+      await on(host, `sudo chown root ${HOME}/own.pem`);
+      await expectRefusal('own.pem.*zoo.cfg was edited on this machine');
+
+      // Only the unit's group may read the key.
+      await on(
+        host,
+        `sudo chgrp adm ${HOME}/own.pem && sudo chmod 640 ${HOME}/own.pem && cd /etc/systemd/system && sudo mkdir zkserver.service.d &&
+        printf "[Service]\\nSupplementaryGroups=adm\\n" | sudo tee zkserver.service.d/group.conf &&
+        sudo sed -i "s#^ssl.keyStore.location=.*#ssl.keyStore.location=server.pem#; s#^ssl.quorum.keyStore.location=.*#ssl.quorum.keyStore.location=own.pem#" ${HOME}/zoo.cfg &&
+        sudo systemctl stop zkserver`,
+      );
+      expect(await install(host)).toMatch(/It serves as leader.*The settings are unchecked/s);
     });
 
     it('keeps wrong folders out, and keeps the data under new authorities and addresses', async () => {
@@ -229,12 +442,16 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       const [host] = HOSTS;
       await startMachines([host]);
       const steps = await machines.type(`npx zkserver setup --out "it's here" ${host}`);
-      await machines.type(commandsIn(steps, /^scp/)[0].replace(' --new', ''));
+      expect(await machines.type(commandsIn(steps, /^scp/)[0].replace(' --new', ''))).toContain('waits for a quorum');
       await expect.poll(() => status(host)).toContain('no quorum');
       await sleep(OBSERVATION_MS);
       expect(await status(host)).toContain('no quorum');
       await typeAll(commandsIn(steps, /^scp/));
       await untilServing([host]);
+      const pid = () => on(host, 'sudo systemctl show --value -p MainPID zkserver');
+      const before = await pid();
+      await expect(on(host, `sudo ${ZKSERVER} restart ${HOME}/zoo.cfg`)).rejects.toThrow('systemctl restart zkserver');
+      expect(await pid()).toBe(before);
       await typeAll(commandsIn(steps, /^(ssh|npx zkcli)/));
       await expectToLead(steps);
     });
@@ -253,7 +470,7 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       expect(await on(host, 'curl -s 127.0.0.1:7001/metrics')).toContain(`memory_limit_bytes ${512 * 2 ** 20}`);
       await on(
         host,
-        `sudo systemctl stop zkserver && sudo zkserver recover ${HOME}/zoo.cfg && sudo systemctl start zkserver`,
+        `sudo systemctl stop zkserver && sudo ${ZKSERVER} recover ${HOME}/zoo.cfg && sudo systemctl start zkserver`,
       );
       await untilServing([host]);
       await call("await client.getData('/kept')");

@@ -34,7 +34,7 @@ function zooCfg(host: string, { hosts }: Plan, login: string): string {
     : '# A machine may know its own name only as 127.0.1.1, or be behind NAT.\nquorumListenOnAllIPs=true';
   return `# The paths in this file begin at its folder.
 relativeToConfig=true
-# To use another disk, mount it at this folder.
+# Never mount a disk here while the server runs. Follow "Use another disk" in docs/operate/machines.md.
 dataDir=data
 autopurge.purgeInterval=1
 # A member that has lost its data waits for a leader, and never begins an empty ensemble.
@@ -80,7 +80,8 @@ const SERVICE = `[Unit]
 Description=ZooKeeper server
 Wants=network-online.target
 After=network-online.target
-RequiresMountsFor=${HOME}/data
+# The log may have a disk of its own.
+RequiresMountsFor=${HOME}/data ${HOME}/data/log
 
 [Service]
 # A command that was run with sudo leaves files that belong to root.

@@ -4,9 +4,13 @@ import { localShell } from '../file-tools/local-shell.ts';
 import { HOME } from './install-script.ts';
 import { APPLICATION, connectStringOf, folderOf, isLocal, OPERATOR, type Plan } from './plan.ts';
 
+/** The `secure_path` of sudo may lack /usr/local/bin, as on RHEL. A full path would not do: the commands look for `node`. */
+const SUDO = 'sudo env PATH=/usr/local/bin:/usr/bin:/bin';
+
 export function firstSteps(out: string, plan: Plan): string {
   const [servers, settings] = [quoted(connectStringOf(plan)), pathIn(out, OPERATOR, 'client.properties')];
-  return `${plan.hosts.every(isLocal) ? startHere(out, plan) : startOnMachines(out, plan)}
+  return `Type these commands in a project that has installed curator-ts. Elsewhere, npx looks for other people's packages.
+${plan.hosts.every(isLocal) ? startHere(out, plan) : startOnMachines(out, plan)}
 3. Copy the application's folder into your project. Its program leads until Ctrl-C:
      node ${pathIn(out, APPLICATION, 'main.mjs')}
 
@@ -16,8 +20,9 @@ Keep ${pathIn(out, OPERATOR)} safe: it can issue certificates, and a renewal nee
 }
 
 function startOnMachines(out: string, plan: Plan): string {
-  const check = `sudo zkserver status ${HOME}/zoo.cfg && sudo systemctl start zkserver-backup`;
-  return `Each machine needs systemd, Node, and this package for all users (sudo npm install --global TARBALL).
+  const check = `${SUDO} zkserver status ${HOME}/zoo.cfg && sudo systemctl start zkserver-backup`;
+  return `Each machine needs systemd, Node, and this package for all users:
+${SUDO} npm install --global TARBALL
 Open port 2281 to the clients, and 2888 and 3888 between the machines.
 
 1. Start the members. If you will restore a backup, leave out --new:
