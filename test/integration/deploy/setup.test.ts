@@ -271,6 +271,46 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       await writes.expectAll(HOSTS);
     });
 
+    it('confirms no write after a mount has hidden its folder, and loses none that it had confirmed', async () => {
+      const [host] = HOSTS;
+      const alone = (title) => ofManual(title).replace(/ ?zk[23]\.example/g, '');
+      await startMachines([host]);
+      await setUp([host]);
+      const writes = ledger();
+      await writes.write('saved');
+      await backUp(host);
+      await writes.write('only-in-memory');
+      await on(host, `sudo mount -t tmpfs none ${HOME}/data`);
+      await expect.poll(() => on(host, 'curl -s 127.0.0.1:8080/ready')).toContain('hidden by a mount');
+
+      await on(host, `sudo mount -t tmpfs -o nr_inodes=1 none ${HOME}/backups`);
+      await expect(install(host)).rejects.toThrow("its memory can't be saved, so nothing is changed");
+      await on(host, `sudo umount ${HOME}/backups`);
+
+      expect(await machines.type(alone('A folder is gone under a running server'))).toMatch(
+        /From its memory: saved .* zxid 0x.*waits for a quorum/s,
+      );
+      await machines.type(`${alone('Backups')}\n${alone('On the same machines')}`);
+      await writes.expectAll([host]);
+    });
+
+    it('is restored from memory after the files of all members were deleted', async () => {
+      await startMachines(HOSTS);
+      await setUp(HOSTS);
+      const writes = ledger();
+      await writes.write('only-in-memory');
+      const paths = [HOME, `${HOME}/data`, `${HOME}/data/version-2`];
+      await Promise.all(HOSTS.map((host, at) => on(host, `sudo rm -r ${paths[at]}`)));
+      // The last one still has its myid, so its script leaves it running, and fails.
+      const said = await machines.type(`set +e; ${ofManual('A folder is gone under a running server')} 2>&1; true`);
+      const zxids = said.match(/(?<=From its memory: .* zxid )0x\w+/g).map(Number);
+      expect(zxids).toHaveLength(3);
+      const newest = HOSTS[zxids.indexOf(Math.max(...zxids))];
+      await machines.type(ofManual('Backups').replace(HOSTS.join(' '), newest));
+      await machines.type(ofManual('On the same machines'));
+      await writes.expectAll(HOSTS);
+    });
+
     it('upgrades the package, one member at a time', async () => {
       await startMachines(HOSTS);
       await setUp(HOSTS);

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { STRANDED } from '../../storage/health/folder-watch.ts';
 import { HOW_TO_REPLACE } from './plan.ts';
 
 /** Where a machine keeps its folder, with the data and the backups. */
@@ -95,6 +96,21 @@ if ! faults=$(accepts "$trial"); then
   fi
   echo "The settings are unchecked: you have changed zkserver.service, which may supply what is missing." >&2
 fi
+
+# The memory of a server whose files are gone may have the only copy. The trial has the settings to ask for it.
+in_trial() { as_user env -C "$trial" zkserver "$@" zoo.cfg 2>&1; }
+is_stranded() { in_trial status | grep -qF '${STRANDED}'; }
+if runs && { [ ! -e $home/data/myid ] || is_stranded; }; then
+  install -d -m 755 $home
+  install -d -m 700 -o $user -g $user $home/backups
+  if said=$(in_trial backup --to $home/backups --keep 1000 --login backup.login); then
+    echo "The files of the running server are gone. From its memory: $(echo "$said" | grep ^saved)"
+  elif is_stranded; then
+    fail "$said
+The files of the running server are gone, and its memory can't be saved, so nothing is changed.
+If other members have the data, run: sudo systemctl stop zkserver. Then run this again."
+  fi
+fi
 rm -rf "$trial"
 
 if [ $user = root ]; then
@@ -103,7 +119,7 @@ if [ $user = root ]; then
   require_package
 fi
 
-# A server whose disk was wiped under it would go on confirming writes.
+# Only a restart lets it use the new folder.
 if [ ! -e $home/data/myid ] && runs; then systemctl stop zkserver.service; fi
 install -d -m 755 $home
 install -d -m 700 $home/.installed

@@ -42,7 +42,10 @@ export class FolderWatch {
   }
 }
 
+/** Written copies of `install.sh` look for these words, so they must stay. */
+export const STRANDED = 'This server confirms no more writes';
+
 /** For the log, `/ready` and `srvr`. */
 export const whyStranded = (path: string): string =>
-  `${path} was deleted, moved, or hidden by a mount. This server confirms no more writes. Its memory may have the only ` +
-  `copy of the data: before you stop it, save that with "zkserver backup". See "The data folder is gone" in the manual`;
+  `${path} was deleted, moved, or hidden by a mount. ${STRANDED}. Its memory may have the only copy of the data: ` +
+  'before you stop it, save that with "zkserver backup". See "The data folder is gone" in the manual';
