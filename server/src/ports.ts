@@ -160,8 +160,8 @@ export interface Disk {
    * @throws when the system refuses to tell
    */
   usedBy?(name: string): number | undefined;
-  /** @internal Whether the folder is no longer at its path. */
-  isGone?(): boolean;
+  /** @internal Whether the folder is no longer at its path, or shows no file of this name. */
+  isGone?(name?: string): boolean;
 }
 
 /**

@@ -87,7 +87,8 @@ export class FileDisk implements Disk {
   }
 
   /** @internal */
-  isGone(): boolean {
+  isGone(name?: string): boolean {
+    if (name !== undefined && !fs.existsSync(join(this.name, name))) return true;
     this.#descriptor ??= this.#operations.isClosed ? undefined : openFolder(this.name);
     return this.#watched.isGone(this.#descriptor);
   }

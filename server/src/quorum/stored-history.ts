@@ -124,12 +124,6 @@ export class StoredHistory {
     return this.#opened().log;
   }
 
-  /** The path of the open log, if that file is no longer there. */
-  lostLog(): string | undefined {
-    const name = this.#open?.log.lostFile();
-    return name && `${this.#options.logDisk.name}/${name}`;
-  }
-
   /** @param opened called once, with the result of recovery or its error */
   open(opened: (outcome: Recovered | { readonly error: Error }) => void): void {
     try {

@@ -31,6 +31,8 @@ test('a log that was noted must be there: its files, or the mark that it leaves'
   for (const name of ['log.1', SYNCED_MARK_NAME]) expect(() => noteOn(disk, diskWith(name)).requireLog()).not.toThrow();
   expect(() => noteOn(disk, diskWith('lost+found')).requireLog()).toThrow(
     'memory: the transaction log is missing, which was in /log/version-2: is its disk mounted? ' +
+      'Or has dataLogDir changed? Move log.* and txnlog-synced from /log/version-2 to memory. ' +
+      'Delete none: they have confirmed writes. ' +
       'To start without it, and without all writes since the last snapshot, run "zkserver recover --accept-loss". ' +
       'Fencing tokens go back if you only remove memory/txnlog-location',
   );

@@ -18,6 +18,11 @@ export interface LogRoom {
 
 const ANY_ROOM: LogRoom = { fileBytes: Number.POSITIVE_INFINITY, admit: (_, write) => write() };
 
+export interface OpenLog {
+  readonly name: string;
+  readonly file: Pick<DiskFile, 'isGone'>;
+}
+
 export interface TxnLogOptions {
   readonly disk: Disk;
   /** The last zxid of the history that is already on disk: the first append must be above it. */
@@ -108,8 +113,6 @@ export class TxnLog {
   /** The open file; undefined before the first group. Between groups all of it is synced. */
   #file: DiskFile | undefined;
   #fileName = '';
-  /** From the first write of a group to the end of its sync. */
-  #isFileBusy = false;
   /** Where the next write goes. */
   #position = 0;
   /** The size of the file with its padding. */
@@ -172,12 +175,9 @@ export class TxnLog {
     return 2 * this.#room.fileBytes;
   }
 
-  /**
-   * The name of the open file, if that is no longer at its path. It is not asked during a write, because a network file
-   * system would answer only after that.
-   */
-  lostFile(): string | undefined {
-    return !this.#isFileBusy && this.#file?.isGone?.() ? this.#fileName : undefined;
+  /** Undefined before the first group. */
+  get openLog(): OpenLog | undefined {
+    return this.#file && { name: this.#fileName, file: this.#file };
   }
 
   /** Copies a batch for the next {@link flush}. */
@@ -321,7 +321,6 @@ export class TxnLog {
 
   #write(group: Group): void {
     this.#advanceMark();
-    this.#isFileBusy = true;
     this.#open().write(
       this.#position,
       group.bytes,
@@ -362,7 +361,6 @@ export class TxnLog {
   #complete(group: Group): void {
     assert(group.lastZxid > this.#lastSynced, 'LOG-3: synced zxids rise');
     assert(group.lastZxid <= this.#lastAppended, 'LOG-3: synced beyond what was appended');
-    this.#isFileBusy = false;
     group.writer.rewind(0);
     if (group.bytes.length <= SPARE_BYTES_MAX) this.#spare = group.writer;
     this.#lastSynced = group.lastZxid;

@@ -46,7 +46,16 @@ const OF_THE_LOG: Record<string, (server: ConfiguredServer) => void> = {
     fs.writeFileSync(dataLogDir, '');
   },
 };
-const ALL_WAYS = { ...OF_THE_LOG, 'only dataDir is deleted': ({ dataDir }) => remove(dataDir) };
+function replaceLog(server: ConfiguredServer): void {
+  const log = logsOf(server).at(-1);
+  fs.copyFileSync(log, `${log}.copy`);
+  fs.renameSync(`${log}.copy`, log);
+}
+const ALL_WAYS = {
+  ...OF_THE_LOG,
+  'the log is replaced by a copy': replaceLog,
+  'only dataDir is deleted': ({ dataDir }) => remove(dataDir),
+};
 
 async function withBackups(server: ConfiguredServer): Promise<ConfiguredServer> {
   fs.appendFileSync(server.zooCfg, [...BACKUPS, `admin.serverPort=${await freePorts(1)}`, ''].join('\n'));
@@ -108,6 +117,18 @@ describe.skipIf(process.platform === 'win32')('a server alone (Windows moves no 
     expect(server.lines.filter((line) => line.includes(GONE))).toHaveLength(1);
     await recoverFromMemory(server);
     expect(await (await server.start()).names()).toEqual(['before']);
+  });
+
+  it('notices a replaced log although its disk is never idle, and keeps all that it has confirmed', async () => {
+    const { server, client } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
+    const confirmed: string[] = [];
+    replaceLog(server);
+    const write = async (writer: number) => {
+      for (let n = 0; ; n++) confirmed.push((await client.create(`/${writer}-${n}`)).path.slice(1));
+    };
+    await Promise.allSettled([1, 2, 3, 4].map(write));
+    await recoverFromMemory(server);
+    expect(await (await server.start()).names()).toEqual(expect.arrayContaining(['before', ...confirmed]));
   });
 
   it('notices a copy in place of its folder before it has opened a log', async () => {

@@ -46,6 +46,10 @@ export class DiskWatch {
     return isOld ? Math.min(ms, formerMs) : ms;
   }
 
+  get isBusy(): boolean {
+    return this.#running.length > 0;
+  }
+
   /** Names the operation that has lasted for `syncLimit` ticks, if there is one. */
   get whyHung(): string | undefined {
     const [oldest] = this.#running;
