@@ -17,7 +17,8 @@ export const versions: Record<'released' | 'current', Version> = {
 const withoutIds = (text: string): string =>
   text
     .replace(/[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g, '<uuid>')
-    .replace(/(?<!\d)\d{10}$/, '<number>');
+    // A job's serial may end in ten digits too.
+    .replace(/(?<!\d|(@|cancels\/.*-)\w{10})\d{10}$/, '<number>');
 
 async function treeOf(reader: client.CuratorFramework, path: string): Promise<string[]> {
   const { data, stat } = await reader.getData(path);
