@@ -48,12 +48,15 @@ it('sees no lag right after an election', async () => {
   expect(servers.map(({ figures }) => figures.lag)).toEqual([0, 0]);
 });
 
-it('asks a server once that the connect string names twice', async () => {
+it.each([
+  ['one server', false, 1],
+  ['two servers behind a proxy for TLS', true, 2],
+])('takes two names for one address as %s', async (_, isSecure, count) => {
   const closing = new AbortController();
   const monitor = new Monitor([{ host: 'localhost', port: 0 }, at(0)], answering(['Mode: standalone']), closing.signal);
-  await monitor.setMembers([]);
+  await monitor.setMembers([], { isSecure });
   await monitor.run(() => closing.abort());
-  expect([monitor.status.servers.length, monitor.lastingProblems]).toEqual([1, []]);
+  expect([monitor.status.servers.length, monitor.lastingProblems.length]).toEqual([count, count - 1]);
 });
 
 it('ignores the members behind a tunnel', async () => {

@@ -55,9 +55,13 @@ export class Monitor {
     );
   }
 
-  /** Takes the list of members, and from now on also asks those that the connect string does not name. */
-  async setMembers(members: readonly ListedMember[]): Promise<void> {
-    const named = await withoutTwins(this.#named.map(({ address }) => address));
+  /**
+   * Takes the list of members, and from now on also asks those that the connect string does not name.
+   * @param options `isSecure`: with TLS, a proxy at one address may lead each name to another server
+   */
+  async setMembers(members: readonly ListedMember[], { isSecure = false } = {}): Promise<void> {
+    const all = this.#named.map(({ address }) => address);
+    const named = isSecure ? all : await withoutTwins(all);
     this.#twins = this.#named.filter(({ address }) => !named.includes(address));
     this.#members = await locate(members, named);
     const others = this.#members.flatMap(({ address }) => (address && !named.includes(address) ? [address] : []));
