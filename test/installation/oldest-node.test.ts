@@ -102,6 +102,7 @@ const COMMANDS: Readonly<Record<string, Readonly<Record<string, Trial>>>> = {
     async setup({ type, cwd }) {
       await type('zkserver setup --out trial --client app localhost');
       expect(await readdir(join(cwd, 'trial/operator'))).toContain('setup.json');
+      await type('zkserver install-step check trial/localhost/zoo.cfg');
     },
     async initialize({ type }) {
       await type('zkserver initialize --configfile=zoo.cfg --myid=7');

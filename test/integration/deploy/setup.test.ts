@@ -341,7 +341,7 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       await backUp(first);
       await writes.write('alone');
       await on(first, `echo maxClientCnxns=99 | sudo tee -a ${HOME}/zoo.cfg`);
-      await machines.type([1, 3, 4].map(step).join('\n'));
+      await machines.type([1, 3, 4, 5, 5].map(step).join('\n'));
       await writes.expectAll(HOSTS);
 
       await backUp(third);
@@ -354,13 +354,39 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
           .sort()
           .join(),
       ).toBe('follower,follower,leader');
-      await machines.type([2, 3, 4].map(step).join('\n'));
+      await machines.type([2, 3, 4, 5].map(step).join('\n'));
       await writes.expectAll([third]);
       await writes.write('shrunk');
       await machines.type(ofManual('Retire a host'));
       await reboot(HOSTS);
       await writes.expectAll([third]);
       for (const host of [first, second]) expect(await unitState(host)).toBe('inactive\ndisabled\n');
+    });
+
+    it('finds the newest member without a quorum, and shrinks to it', async () => {
+      const [first, second, third] = HOSTS;
+      const step = (at) => ofManual('Change the number of machines', at);
+      const newest = async (host) =>
+        Number(
+          /last zxid (\w+)/.exec(
+            await machines.type(ofManual('Find the newest member').replace(HOSTS.join(' '), host)),
+          )[1],
+        );
+      await startMachines(HOSTS);
+      await setUp(HOSTS);
+      const writes = ledger();
+      await writes.write('everywhere');
+      await machines.powerOff(first);
+      await untilServing([second, third]);
+      await writes.write('without-the-first');
+      await Promise.all([second, third].map((host) => machines.powerOff(host)));
+      await reboot([first]);
+      const ofFirst = await newest(first);
+      await machines.powerOff(first);
+      await reboot([third]);
+      expect(await newest(third)).toBeGreaterThan(ofFirst);
+      await machines.type([step(2).replace(/former='.*?'/, "former=''"), ...[3, 4, 5].map(step)].join('\n'));
+      await writes.expectAll([third]);
     });
 
     it('moves the data and then the log to other disks, and starts only with them', async () => {
@@ -384,6 +410,8 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
         await reboot([host]);
         await writes.expectAll([host]);
       }
+      await machines.type(`sed -i /^dataLogDir/d ensemble/${host}/zoo.cfg`);
+      await expect(install(host)).rejects.toThrow(/holds a transaction log.*so nothing is changed/s);
       await on(
         host,
         'sudo cp /etc/fstab fstab && sudo sed -i "s#^/var/lib/log-disk.*#none /mnt/log-disk broken nofail#" /etc/fstab',

@@ -14,6 +14,7 @@ import { startForeground } from './foreground.ts';
 import { initialize } from './initialize.ts';
 import { memoryPlanOf } from './memory.ts';
 import { recover } from './recover.ts';
+import { answerSigns } from './signs.ts';
 import { modeOf, status } from './status.ts';
 import { type ConfigSource, ENVIRONMENT, readConfig, readZooCfg } from './zoo-cfg-file.ts';
 
@@ -118,6 +119,7 @@ const installStep = async (words: readonly string[]): Promise<void> =>
     async readForStart(file) {
       const configuration = await readZooCfg(file);
       memoryPlanOf(configuration);
+      answerSigns(configuration.config);
       return configuration.config;
     },
     readForStatus: async (file) => (await readZooCfg(file, { skipsSasl: true })).config,
