@@ -58,10 +58,20 @@ export class Reception {
     const { config, isHandingOver, isStranded } = this.#options;
     const serving = this.#options.serving();
     if (isHandingOver()) this.#arrivals.push(connection);
-    else if (isStranded()) connection.close("the server's files are gone");
+    else if (isStranded()) this.#turnAway(connection, request);
     else if (serving === undefined) connection.close('this server has no leader');
     else if (onlyLeads({ mode: serving.role, config })) connection.close('leaderServes is no');
     else serving.sessions.onConnectRequest(connection, request);
+  }
+
+  /**
+   * Without peers and without a zoo.cfg, the server usually belongs to a test that has deleted its folder. A client that
+   * hears of its session's end closes at once. Any other server's sessions may go on, elsewhere or after a repair.
+   */
+  #turnAway(connection: ClientConnection, { sessionId }: ConnectRequest): void {
+    const { ensemble, configFile } = this.#options.config;
+    if (sessionId !== NO_SESSION && ensemble === undefined && configFile === undefined) connection.refuse();
+    else connection.close("the server's files are gone");
   }
 
   admitArrivals(): void {

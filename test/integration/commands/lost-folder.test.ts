@@ -139,13 +139,18 @@ describe.skipIf(process.platform === 'win32')('a server alone (Windows moves no 
     await untilStranded(server);
   });
 
-  it('has lost no write when its moved folder is put back', async () => {
-    const { server } = await serveAlone('tickTime=50');
+  it('has lost no write and no session when its moved folder is put back', async () => {
+    const { server } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
+    await using client = new ZooKeeper({ connectString: server.running.connectString, sessionTimeoutMs: 60_000 });
+    await client.sync('/');
     fs.renameSync(server.dataLogDir, `${server.dataLogDir}-moved`);
     await untilStranded(server);
+    // Two connections were open, and their clients have asked for their sessions again.
+    await expect.poll(() => server.lines.filter((line) => line.includes('files are gone')).length).toBeGreaterThan(3);
     await server.stop();
     fs.renameSync(`${server.dataLogDir}-moved`, server.dataLogDir);
     expect(await (await server.start()).names()).toEqual(['before']);
+    await expect.poll(() => client.sync('/').then(() => 'resumed', String)).toBe('resumed');
   });
 
   it('says why to status, stays alive for probes, and refuses what needs its folder', async () => {
@@ -256,6 +261,14 @@ describe('a server in a program', () => {
     await client.close();
     await server.close();
     expect(warnings.mock.calls).toEqual([[expect.stringContaining(GONE)]]);
+  });
+
+  it('tells its clients that their sessions have ended, so that none waits to close', async () => {
+    using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const { client, dataDir } = await embed();
+    remove(dataDir);
+    await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
+    await expect(client.exists('/before')).rejects.toMatchObject({ name: 'SessionExpiredError' });
   });
 
   it('goes on when the program leaves the working folder of a relative dataDir', async () => {
