@@ -41,6 +41,12 @@ export function transactionsBetween(earlier: string | undefined, later: string |
   return Number(from >> 32n === to >> 32n ? to - from : to & 0xffff_ffffn);
 }
 
+export const SEVERAL_LEADERS = 'each lead. They may belong to different ensembles.';
+
+/** The addresses of those that lead. */
+export const headsOf = (servers: readonly ServerStatus[]): string[] =>
+  servers.filter(({ role }) => role === 'leader' || role === 'standalone').map(({ address }) => address);
+
 function problemsOfQuorum(servers: readonly ServerStatus[]): Problem[] {
   const having = (...roles: string[]) => servers.filter(({ role }) => roles.includes(role));
   if (
@@ -54,10 +60,8 @@ function problemsOfQuorum(servers: readonly ServerStatus[]): Problem[] {
       },
     ];
   }
-  const heads = having('leader', 'standalone').map(({ address }) => address);
-  return heads.length > 1
-    ? [{ level: 'error', text: `${heads.join(' and ')} each lead. They may belong to different ensembles.` }]
-    : [];
+  const heads = headsOf(servers);
+  return heads.length > 1 ? [{ level: 'error', text: `${heads.join(' and ')} ${SEVERAL_LEADERS}` }] : [];
 }
 
 /**

@@ -143,7 +143,7 @@ export class Link {
   async #followMembers({ isSecure }: { readonly isSecure: boolean }): Promise<void> {
     try {
       for await (const { node } of this.client.watch('/zookeeper/config', { signal: this.#closing.signal })) {
-        await this.monitor.setMembers(membersIn(node?.text() ?? '', { isSecure }), { isSecure });
+        await this.monitor.setMembers(membersIn(node?.text() ?? '', { isSecure }));
         this.#notify();
       }
     } catch {

@@ -49,16 +49,10 @@ export async function locate(members: readonly ListedMember[], named: readonly H
   }));
 }
 
-/** Leaves out a second name for one server, which would look like a second leader. */
-export async function withoutTwins(named: readonly HostAddress[]): Promise<HostAddress[]> {
-  const keys = await Promise.all(
-    named.map(async ({ host, port }) => {
-      // A name such as localhost may also have an IPv6 address.
-      const found = await lookup(host, { all: true, family: 4 }).catch(() => [{ address: host }]);
-      return `${found.map(({ address }) => address).sort()} ${port}`;
-    }),
-  );
-  return named.filter((_, at) => keys.indexOf(keys[at] ?? '') === at);
+/** The same for two names of one address. It goes by IPv4, because a name such as localhost may also have an IPv6 address. */
+export async function placeOf({ host, port }: HostAddress): Promise<string> {
+  const found = await lookup(host, { all: true, family: 4 }).catch(() => [{ address: host }]);
+  return `${found.map(({ address }) => address).sort()} ${port}`;
 }
 
 type Host = Pick<HostAddress, 'host'>;

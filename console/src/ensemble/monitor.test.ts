@@ -49,14 +49,15 @@ it('sees no lag right after an election', async () => {
 });
 
 it.each([
-  ['one server', false, 1],
-  ['two servers behind a proxy for TLS', true, 2],
-])('takes two names for one address as %s', async (_, isSecure, count) => {
+  ['leaves one leader under two names off the first page', 0, 0],
+  ['lists two leaders on the first page', 1, 1],
+])('%s, and asks both names', async (_, port, problems) => {
   const closing = new AbortController();
-  const monitor = new Monitor([{ host: 'localhost', port: 0 }, at(0)], answering(['Mode: standalone']), closing.signal);
-  await monitor.setMembers([], { isSecure });
+  const transport = answering(['Mode: standalone', 'Mode: standalone']);
+  const monitor = new Monitor([{ host: 'localhost', port }, at(0)], transport, closing.signal);
+  await monitor.setMembers([]);
   await monitor.run(() => closing.abort());
-  expect([monitor.status.servers.length, monitor.lastingProblems.length]).toEqual([count, count - 1]);
+  expect([monitor.status.servers.length, monitor.lastingProblems.length]).toEqual([2, problems]);
 });
 
 it('ignores the members behind a tunnel', async () => {

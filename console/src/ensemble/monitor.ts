@@ -4,9 +4,9 @@ import { hostName } from 'zookeeper-client-ts/tools';
 import type { EnsembleStatus, Problem, ServerStatus } from '../api.ts';
 import { messageOf } from '../wording.ts';
 import { isSilent } from './census.ts';
-import { diagnose, transactionsBetween } from './diagnosis.ts';
+import { diagnose, headsOf, SEVERAL_LEADERS, transactionsBetween } from './diagnosis.ts';
 import { ask, clientsIn, isNotServing, isRefusal, toServerStatus, type Word } from './four-letter-words.ts';
-import { type ListedMember, locate, withoutTwins } from './listed-members.ts';
+import { type ListedMember, locate, placeOf } from './listed-members.ts';
 
 const ROUND_MS = 2000;
 /** The words, and the rounds from one question to the next. Apache ZooKeeper logs each question. */
@@ -32,8 +32,8 @@ export class Monitor {
   readonly #transport: Transport;
   readonly #signal: AbortSignal;
   readonly #named: readonly Server[];
-  /** The named ones that are only another name for an earlier one. */
-  #twins: readonly Server[] = [];
+  /** For each named server, where its name leads. */
+  #places: ReadonlyMap<string, string> = new Map();
   #discovered: readonly Server[] = [];
   #members: readonly ListedMember[] = [];
   /** The addresses that have ever answered as a server. */
@@ -48,21 +48,22 @@ export class Monitor {
     this.#signal = signal;
   }
 
-  /** Its problems for the first page: without hints, and without peaks of load that may pass. */
+  /** Its problems for the first page: without hints, peaks of load that may pass, and one leader under two names. */
   get lastingProblems(): Problem[] {
-    return this.status.problems.filter(
-      ({ level, peak }) => level !== 'hint' && (peak === undefined || (this.#peaks.get(peak) ?? 0) > PEAK_ROUNDS_MAX),
-    );
+    const heads = new Set(headsOf(this.status.servers).map((address) => this.#places.get(address) ?? address));
+    return this.status.problems
+      .filter(({ text }) => heads.size > 1 || !text.endsWith(SEVERAL_LEADERS))
+      .filter(
+        ({ level, peak }) => level !== 'hint' && (peak === undefined || (this.#peaks.get(peak) ?? 0) > PEAK_ROUNDS_MAX),
+      );
   }
 
-  /**
-   * Takes the list of members, and from now on also asks those that the connect string does not name.
-   * @param options `isSecure`: with TLS, a proxy at one address may lead each name to another server
-   */
-  async setMembers(members: readonly ListedMember[], { isSecure = false } = {}): Promise<void> {
-    const all = this.#named.map(({ address }) => address);
-    const named = isSecure ? all : await withoutTwins(all);
-    this.#twins = this.#named.filter(({ address }) => !named.includes(address));
+  /** Takes the list of members, and from now on also asks those that the connect string does not name. */
+  async setMembers(members: readonly ListedMember[]): Promise<void> {
+    const named = this.#named.map(({ address }) => address);
+    this.#places = new Map(
+      await Promise.all(named.map(async (each) => [hostName(each), await placeOf(each)] as const)),
+    );
     this.#members = await locate(members, named);
     const others = this.#members.flatMap(({ address }) => (address && !named.includes(address) ? [address] : []));
     this.#discovered = others.map((address) => ({ address, answers: {} }));
@@ -93,7 +94,7 @@ export class Monitor {
   }
 
   get #servers(): Server[] {
-    return [...this.#named.filter((server) => !this.#twins.includes(server)), ...this.#discovered];
+    return [...this.#named, ...this.#discovered];
   }
 
   async #ask(server: Server, round: number): Promise<ServerStatus> {
