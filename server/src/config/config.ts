@@ -1,6 +1,6 @@
 import { FRAME_BYTES_MAX_DEFAULT, shareClasses, toServerId } from 'zookeeper-protocol-ts';
 import type { Ensemble } from '../ensemble.ts';
-import type { Millis } from '../ports.ts';
+import type { Address, Millis } from '../ports.ts';
 import { CONNECTION_THROTTLE_DEFAULTS, type ConnectionThrottleLimits } from '../session/connection-throttle.ts';
 import type { SnapshotCompression } from '../storage/snapshot-format.ts';
 import { PREALLOCATE_BYTES_DEFAULT } from '../storage/txn-log.ts';
@@ -316,6 +316,12 @@ export const CONTAINER_CHECK_INTERVAL_MS = 60_000;
 
 /** Both wildcards mean all addresses of both families, as in Java. */
 export const isAnyAddress = (host: string): boolean => host === ALL_ADDRESSES || host === '0.0.0.0';
+
+/** Where a command on the server's machine asks its AdminServer. Undefined unless that has plain HTTP on a fixed port. */
+export function localAdminAddress({ admin }: ServerConfig): Address | undefined {
+  if (admin === undefined || admin.port === 0 || (admin.tls !== undefined && !admin.portUnification)) return undefined;
+  return { host: isAnyAddress(admin.host) ? 'localhost' : admin.host, port: admin.port };
+}
 
 /** A setting is malformed, out of range, missing, or unsafe to ignore. The message names file, line and key. */
 export class ConfigError extends Error {

@@ -7,7 +7,7 @@ import { get } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printable } from 'zookeeper-protocol-ts';
-import { isAnyAddress, type ServerConfig } from '../../config/config.ts';
+import { localAdminAddress, type ServerConfig } from '../../config/config.ts';
 import type { RunLog } from '../../ports.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { TlsContexts } from '../tls/tls-contexts.ts';
@@ -66,11 +66,11 @@ function stateWithoutHttp(mode: string | undefined): string {
 const ANSWER_MS_MAX = 5000;
 
 /** @returns the answer of `/ready`; empty if the AdminServer is off, needs HTTPS, or still has its former port */
-async function readinessOf({ admin }: ServerConfig): Promise<string> {
-  if (admin === undefined || admin.port === 0 || (admin.tls !== undefined && !admin.portUnification)) return '';
-  const host = isAnyAddress(admin.host) ? 'localhost' : admin.host;
+async function readinessOf(config: ServerConfig): Promise<string> {
+  const address = localAdminAddress(config);
+  if (address === undefined) return '';
   const signal = AbortSignal.timeout(ANSWER_MS_MAX);
-  const request = get({ host, port: admin.port, path: '/ready', agent: false, signal });
+  const request = get({ ...address, path: '/ready', agent: false, signal });
   // A later error also ends the response.
   request.on('error', () => undefined);
   return once(request, 'response')

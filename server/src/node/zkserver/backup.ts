@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { codeOf, decodeConfig, printable, toError, toHex } from 'zookeeper-protocol-ts';
 import { readBackup } from '../../admin/restore.ts';
-import { isAnyAddress, type ServerConfig } from '../../config/config.ts';
+import { localAdminAddress, type ServerConfig } from '../../config/config.ts';
 import { type Done, type Millis, textOf } from '../../ports.ts';
 import { STRANDED_HEADER } from '../backup-http.ts';
 import { versionFolder } from '../data-folders.ts';
@@ -115,12 +115,12 @@ function readLogin(file: string): string {
   return login;
 }
 
-async function requestSnapshot({ admin }: ServerConfig, login: string): Promise<IncomingMessage> {
-  if (admin === undefined || admin.port === 0 || (admin.tls !== undefined && !admin.portUnification))
+async function requestSnapshot(config: ServerConfig, login: string): Promise<IncomingMessage> {
+  const [{ admin }, address] = [config, localAdminAddress(config)];
+  if (admin === undefined || address === undefined)
     throw new ToolError(
       'a backup needs the AdminServer on a fixed port, without admin.forceHttps. For HTTPS, use curl',
     );
-  const address = { host: isAnyAddress(admin.host) ? 'localhost' : admin.host, port: admin.port };
   // A header has one character for each byte.
   const headers = { authorization: `digest ${Buffer.from(login).toString('latin1')}` };
   const request = get({ ...address, path: `${admin.commandUrl}/snapshot`, headers, agent: false });
