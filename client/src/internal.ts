@@ -31,6 +31,7 @@ export { checkMethods } from './check-methods.ts';
 export { ChurnMap } from './churn-map.ts';
 export { ACCESS } from './connection/access.ts';
 export { FRAME_LIMITS, type FrameLimits } from './connection/frame-limits.ts';
+export type { Loss } from './connection/loss-lines.ts';
 export {
   describeIssues,
   describeRejection,

@@ -145,8 +145,13 @@ const createDebug = setUpDebug({
  * Writes all levels to the standard error output, if the environment's `DEBUG` names this namespace
  * (`DEBUG=zookeeper:*`). Otherwise it writes only errors, because nothing else reports them.
  * @param alwaysShown the levels that need no `DEBUG`
+ * @param repeats whether a line is shown although it equals the one before
  */
-export function debugLogger(namespace: string, alwaysShown: LogLevel | LogLevel[] = 'error'): Logger {
+export function debugLogger(
+  namespace: string,
+  alwaysShown: LogLevel | LogLevel[] = 'error',
+  { repeats = false } = {},
+): Logger {
   const shownLevels = [alwaysShown].flat();
   const write = createDebug(namespace);
   let missedCount = 0;
@@ -163,7 +168,7 @@ export function debugLogger(namespace: string, alwaysShown: LogLevel | LogLevel[
   return toLogger(
     (level, line) => {
       if (isSelected()) return write('%s', line);
-      if (!shownLevels.includes(level) || line === shown[LATEST]) return;
+      if (!shownLevels.includes(level) || (line === shown[LATEST] && !repeats)) return;
       shown[LATEST] = line;
       process.stderr.write(`${namespace} ${line}\n`);
     },

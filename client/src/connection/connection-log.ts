@@ -1,12 +1,15 @@
 /**
  * A client's log lines, with their fields: one line when an outage begins, one when it ends, and one if the session is
- * lost.
+ * lost. Without a logger, only losses are printed, and that no server has been reached yet.
  */
 import { NO_SESSION, toHex } from 'zookeeper-protocol-ts';
-import type { ConnectionState, ConnectionStateInput } from '../connection-state.ts';
+import { type ConnectionState, type ConnectionStateInput, isConnectedState } from '../connection-state.ts';
 import { toReasons } from '../errors.ts';
 import { debugLogger, type LogEntry, type Logger, type LogLevel, log } from '../logger.ts';
+import type { Clock, Timer } from '../session/transport.ts';
+import { startOwnTimer } from '../test-time/keep-alive-clock.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
+import { type Loss, LossLines } from './loss-lines.ts';
 
 /** The client's handle and state when a line is logged. */
 interface Present {
@@ -14,25 +17,33 @@ interface Present {
   readonly state: ConnectionState | undefined;
 }
 
+/** After the first failure, the other servers and the next attempt get this long. */
+const UNREACHED_MS = 2000;
+
 export class ConnectionLog {
   readonly #logger: Logger;
-  /** Its warnings reach a program without a logger too. */
-  readonly #alerts: Logger;
+  readonly #clock: Clock;
+  /** Absent with a logger, which gets a line for each state and each lock, and after the close. */
+  #losses: LossLines | undefined;
   readonly #present: () => Present;
   /** The server of the latest connection. The lines of an outage name it. */
   #server: string | undefined;
+  #hasConnected = false;
   #loss: LogEntry = { line: 'LOST' };
+  /** Set once, at the first failure of a client without a logger that has never been connected. */
+  #unreachedTimer: Timer | undefined;
 
-  constructor(logger: Logger | undefined, present: () => Present) {
+  constructor(logger: Logger | undefined, clock: Clock, present: () => Present) {
     this.#logger = logger ?? debugLogger('zookeeper:framework');
-    this.#alerts = logger ?? debugLogger('zookeeper:framework', 'warn');
+    this.#clock = clock;
+    this.#losses = logger === undefined ? new LossLines(clock) : undefined;
     this.#present = present;
   }
 
-  write(level: LogLevel, { line, ...fields }: LogEntry, logger = this.#logger): void {
+  write(level: LogLevel, { line, ...fields }: LogEntry): void {
     const { handle, state } = this.#present();
     this.#server = handle?.server ?? this.#server;
-    log(logger, level, line, {
+    log(this.#logger, level, line, {
       session: toHex(handle?.sessionId ?? NO_SESSION),
       server: this.#server,
       state,
@@ -41,10 +52,22 @@ export class ConnectionLog {
   }
 
   /** Must be called while the client still has the lost session. It has the next one when it delivers LOST. */
-  noteLoss(cause: ConnectionStateInput['kind']): void {
+  noteSessionLoss(cause: ConnectionStateInput['kind']): void {
     const { handle } = this.#present();
-    if (handle !== undefined)
-      this.#loss = { line: `LOST: ${describeLoss(handle, cause)}`, session: toHex(handle.sessionId) };
+    if (handle === undefined) return;
+    const why = describeLoss(handle, cause);
+    this.#loss = { line: `LOST: ${why}`, session: toHex(handle.sessionId) };
+    if (this.#hasConnected) this.#losses?.addSession(why);
+  }
+
+  noteLoss(loss: Loss): void {
+    this.#losses?.add(loss);
+  }
+
+  close(): void {
+    this.#unreachedTimer?.cancel();
+    this.#losses?.print();
+    this.#losses = undefined;
   }
 
   writeState(state: ConnectionState): void {
@@ -52,18 +75,28 @@ export class ConnectionLog {
     if (handle === undefined) return;
     switch (state) {
       case 'SUSPENDED':
+        if (this.#losses !== undefined && !this.#hasConnected)
+          this.#unreachedTimer ??= startOwnTimer(this.#clock, UNREACHED_MS, () => this.#writeUnreached());
         return this.write('warn', { line: `SUSPENDED${toReasons(handle.connectFailures)}`, state });
-      case 'LOST': {
-        // Recipes wait for a connection without a limit, so nothing else would show a wrong address.
-        const hasReachedNone = this.#server === undefined && handle.state !== 'AUTH_FAILED';
-        return this.write('warn', { ...this.#loss, state }, hasReachedNone ? this.#alerts : this.#logger);
-      }
+      case 'LOST':
+        return this.write('warn', { ...this.#loss, state });
       default:
+        this.#hasConnected = true;
+        this.#unreachedTimer?.cancel();
         return this.write('info', {
           line: `${state}: ${handle.server ?? handle.connectString}, session ${toHex(handle.sessionId)}`,
           state,
         });
     }
+  }
+
+  /** Recipes wait for a connection without a limit, so nothing else would show a wrong address. */
+  #writeUnreached(): void {
+    const { handle, state } = this.#present();
+    // A circuit breaker may hold CONNECTED back. Refused credentials are reported as an error.
+    if (handle === undefined || isConnectedState(state) || handle.state === 'AUTH_FAILED') return;
+    const line = `no session could be opened yet${toReasons(handle.connectFailures)}; the client keeps trying`;
+    log(debugLogger('zookeeper:framework', 'warn'), 'warn', line);
   }
 }
 
@@ -75,6 +108,7 @@ function describeLoss(handle: ZooKeeper, cause: ConnectionStateInput['kind']): s
   const session = `session ${toHex(sessionId)}`;
   if (handle.state === 'AUTH_FAILED') return `${session} has ended: the server did not accept the credentials`;
   if (cause === 'connected') return `${session} has replaced the former one`;
+  if (cause === 'expired' && handle.state === 'CLOSED') return `${session} has ended on the servers`;
   if (cause !== 'leaseEnded' || !Number.isFinite(leaseEnd)) return `${session} has ended`;
   const silentMs = Math.round(clock.now() - (leaseEnd - sessionTimeoutMs));
   return `${session} is over, or may be: nothing heard for ${silentMs} ms, its timeout is ${sessionTimeoutMs} ms${reasons}`;

@@ -90,10 +90,12 @@ export class AcquireTimeoutError extends ZooKeeperError {
 
 const DATA_CHARACTERS_MAX = 200;
 
-export function describeContender({ znode, sessionId, data, joinedAt }: FirstInLine): string {
-  const shown = JSON.stringify(data.length > DATA_CHARACTERS_MAX ? `${data.slice(0, DATA_CHARACTERS_MAX)}…` : data);
-  return `${znode} (session ${toHex(sessionId)}, data ${shown}, joined ${joinedAt.toISOString()})`;
-}
+/** Cuts a znode's data for a message. */
+export const shorten = (data: string): string =>
+  data.length > DATA_CHARACTERS_MAX ? `${data.slice(0, DATA_CHARACTERS_MAX)}…` : data;
+
+const describeContender = ({ znode, sessionId, data, joinedAt }: FirstInLine): string =>
+  `${znode} (session ${toHex(sessionId)}, data ${JSON.stringify(shorten(data))}, joined ${joinedAt.toISOString()})`;
 
 export const toContender = (znode: string, data: Buffer, stat: Stat): FirstInLine => ({
   znode,

@@ -129,7 +129,7 @@ export class LeaseTaker implements LeaseWaiter {
     const path = this.#leasesPath;
     this.#note(await this.#watches.read(path, (watcher) => childrenOf(this.#parts.client, path, { signal, watcher })));
     if (this.#room >= 0 || !this.#areListed) return AGAIN;
-    this.#notice.waitFor(this.#describeHolders);
+    this.#notice.waitFor(() => ({ what: `for ${this.#describeHolders()}` }));
     return SLEEP;
   }
 

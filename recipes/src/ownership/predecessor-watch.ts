@@ -2,11 +2,12 @@
  * A waiter's watches on the contenders that block it. It watches at most two, so a release wakes two waiters and not
  * the herd. It uses getData, which unlike exists sets no watch on a missing znode.
  */
-import { type CuratorFramework, EventType, hasCode, joinPath, nameOf } from 'zookeeper-client-ts';
-import { describeContender, toContender } from '../call/acquire-timeout.ts';
+import { type CuratorFramework, EventType, hasCode, joinPath, NO_SESSION, nameOf, toHex } from 'zookeeper-client-ts';
+import { type FirstInLine, shorten, toContender } from '../call/acquire-timeout.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
+import { SEMAPHORE_MUTEX } from './contender-names.ts';
 import type { ContenderWarnings } from './contender-warnings.ts';
-import { WaitNotice } from './wait-notice.ts';
+import { type Wait, WaitNotice } from './wait-notice.ts';
 
 export class PredecessorWatch {
   readonly #client: CuratorFramework;
@@ -16,7 +17,7 @@ export class PredecessorWatch {
   readonly #watches: OneShotWatches;
   readonly #notice: WaitNotice;
   /** For each watched predecessor, its description for the log. */
-  readonly #descriptions = new Map<string, () => string>();
+  readonly #descriptions = new Map<string, () => Wait>();
 
   /** @param onChange called when a watch is used up, with the predecessor's name if it is gone */
   constructor(
@@ -56,11 +57,18 @@ export class PredecessorWatch {
         // The predecessor's client may use another compression setting.
         this.#client.getData(path, { watcher, signal, decompressed: false }),
       );
-      this.#descriptions.set(name, () => describeContender(toContender(path, data, stat)));
+      this.#descriptions.set(name, () => this.#describe(toContender(path, data, stat)));
       this.#warnings.checkAhead(name, data);
     } catch (error) {
       if (!hasCode(error, 'NO_NODE')) throw error;
       this.#onChange(name);
     }
+  }
+
+  #describe({ znode, sessionId, data }: FirstInLine): Wait {
+    const isNameless = data === '' || data === SEMAPHORE_MUTEX;
+    if (sessionId === NO_SESSION) return { what: `behind ${znode}, which is not ephemeral`, hasNoHint: true };
+    const what = `behind ${isNameless ? `the session ${toHex(sessionId)}` : shorten(data)}`;
+    return { what, hasNoHint: sessionId === this.#client.sessionId };
   }
 }

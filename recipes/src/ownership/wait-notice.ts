@@ -11,6 +11,13 @@ const PATHS_MAX = 1_000;
 /** One holder may block thousands of names. */
 const LINES_A_MINUTE_MAX = 20;
 
+export interface Wait {
+  /** `behind web-1:123` */
+  readonly what: string;
+  /** No other session's timeout would end the wait: the znode is this client's, or is not ephemeral. */
+  readonly hasNoHint?: boolean;
+}
+
 /** What a client has logged. */
 interface Noticed {
   readonly paths: Set<string>;
@@ -24,7 +31,7 @@ export class WaitNotice {
   readonly #client: CuratorFramework;
   readonly #path: string;
   #timer: Timer | undefined;
-  #describe: () => string = () => '';
+  #describe: () => Wait = () => ({ what: '' });
 
   constructor(client: CuratorFramework, path: string) {
     this.#client = client;
@@ -32,7 +39,7 @@ export class WaitNotice {
   }
 
   /** Notes who blocks the waiter now. The time counts from the first call. */
-  waitFor(describe: () => string): void {
+  waitFor(describe: () => Wait): void {
     this.#describe = describe;
     if (this.#timer !== undefined || noticedOf.get(this.#client)?.paths.has(this.#path)) return;
     this.#timer = startOwnTimer(this.#client.clock, NOTICE_AFTER_MS, () => this.#log());
@@ -59,11 +66,11 @@ export class WaitNotice {
     if (++noticed.linesInMinute > LINES_A_MINUTE_MAX) return;
     if (paths.size === PATHS_MAX) paths.clear();
     paths.add(path);
-    const hint = 'A process that ended without closing keeps its place until its session times out';
-    client.log('notice', () => ({
-      line: `waiting at ${path} for ${this.#describe()}. ${hint}`,
-      path,
-      event: 'waiting',
-    }));
+    client.log('notice', () => {
+      const { what, hasNoHint } = this.#describe();
+      const seconds = Math.ceil(client.zookeeper.sessionTimeoutMs / 1_000);
+      const hint = hasNoHint ? '' : `; if that process has died, for up to ${seconds} s`;
+      return { line: `waiting at ${path} ${what}${hint}`, path, event: 'waiting' };
+    });
   }
 }

@@ -236,7 +236,7 @@ export class Instance extends Listenable<ShardsEvents> {
     if (own.isDraining && strandsKeys(group, own.uuid, assignment)) this.#planner.setKeys(assignment.claim.keys);
     const { heldUpBy } = assignment;
     if (heldUpBy === undefined) this.#notice.stop();
-    else this.#notice.waitFor(() => `the instance ${JSON.stringify(heldUpBy.id)}, which has keys and does not answer`);
+    else this.#notice.waitFor(() => ({ what: `behind ${heldUpBy.id}, which has keys and does not answer` }));
     this.#follow();
     return assignment;
   };

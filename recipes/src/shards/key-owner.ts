@@ -8,6 +8,7 @@
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { Contender } from '../ownership/contender.ts';
 import { isInterruption, type Ownership, type OwnershipLostReason } from '../ownership/ownership.ts';
+import { noteIfLost } from '../ownership/ownership-log.ts';
 import { GrowingPause } from '../waiting/growing-pause.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import type { Admission } from './admission.ts';
@@ -110,7 +111,7 @@ export class KeyOwner {
 
   /** Resolves to whether the next run must wait. */
   async #work(ownership: Ownership): Promise<boolean> {
-    const { client, log, work } = this.#scope;
+    const { client, path, log, work } = this.#scope;
     if (!this.#isWanted || !ownership.isHeld()) return false;
     const startedAt = client.clock.now();
     this.#ownership = ownership;
@@ -119,6 +120,7 @@ export class KeyOwner {
     let reason: OwnershipLostReason | undefined;
     ownership.onEnd((given) => {
       reason = given;
+      noteIfLost(client, ownership, given, () => ({ kind: 'key', name: `${JSON.stringify(this.#key)} of ${path}` }));
       if (this.#ownership === ownership) log.onSignal(this.#key, given, running);
     });
     const failure = await running.then(

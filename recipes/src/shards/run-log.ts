@@ -6,6 +6,7 @@ import type { CuratorFramework } from 'zookeeper-client-ts';
 import { ChurnMap, publishWork, type WorkMessage } from 'zookeeper-client-ts/internal';
 import { type RecipeEvents, toEntry } from '../lifecycle/error-events.ts';
 import { explanations, type OwnershipLostReason } from '../ownership/ownership.ts';
+import { isDeliberate } from '../ownership/ownership-log.ts';
 import { publishShards, type ShardsMessage } from '../telemetry/diagnostics.ts';
 import { SLOW_MS, SlowCalls } from '../waiting/slow-calls.ts';
 import type { Planned } from './assignment.ts';
@@ -100,8 +101,7 @@ export class RunLog {
   onSignal(key: string, reason: OwnershipLostReason, running: Promise<unknown>): void {
     this.#disown(key);
     this.#publish('changed');
-    const isDeliberate = reason === 'INTERRUPTED' || reason === 'RELEASED' || reason === 'CLIENT_CLOSED';
-    if (!isDeliberate) this.#warn(`was lost: ${explanations[reason]}`, key);
+    if (!isDeliberate(reason)) this.#warn(`was lost: ${explanations[reason]}`, key);
     void this.#slowCalls.follow(running, (duration) => {
       const what = `${this.#describe(key)} must return: it has outlasted its signal by ${duration}`;
       return toEntry(this.#events.name, { what, item: key });

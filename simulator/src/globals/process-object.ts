@@ -12,6 +12,7 @@ const PROPERTIES = [
   Symbol.for('zookeeper-client-ts.closeOnSignals'),
   Symbol.for('curator-ts.latest-error'),
   Symbol.for('curator-ts.schedules'),
+  Symbol.for('curator-ts.unprinted-losses'),
 ];
 const CHAINED = [
   'on',

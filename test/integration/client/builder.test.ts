@@ -42,16 +42,6 @@ it('the builder ignores no argument in silence', () => {
   expect(() => CuratorFrameworkFactory.newClient('localhost:1')).toThrow('(connectString, retryPolicy)');
 });
 
-it('a client without a logger says once that it has never reached a server', async () => {
-  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  onTestFinished(() => write.mockRestore());
-  await using server = await TestingServer.start();
-  await server.stop();
-  await using client = CuratorFramework.builder({ sessionTimeoutMs: 200 }).connectString(server.connectString).build();
-  await client.start().waitForState('LOST');
-  expect(write.mock.calls).toEqual([[expect.stringMatching(/no session could be opened.*ECONNREFUSED/)]]);
-});
-
 it("newClient has both of Curator's forms, and getState follows its life", async () => {
   await using server = await TestingServer.start();
   const retry = new RetryNTimes(0, 0);

@@ -53,7 +53,9 @@ describe.skipIf(isSkipped('the first program', ['tar']))('the first program', ()
     await killed.end('SIGKILL');
 
     const impatient = start();
-    await impatient.prints(new RegExp(`^zookeeper:recipe waiting at /master for .* data ".+:${killed.pid}"`, 'm'));
+    await impatient.prints(
+      new RegExp(`^zookeeper:recipe waiting at /master behind .+:${killed.pid}; if that process has died`, 'm'),
+    );
     expect(await impatient.end('SIGINT')).toMatch(/^((importing|sending|greeting|zookeeper:recipe waiting).*\n)+$/);
 
     const heir = start();

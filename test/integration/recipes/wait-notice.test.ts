@@ -13,8 +13,10 @@ import {
 import { TestingClock, TestingServer } from 'zookeeper-server-ts/testing';
 import { orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 
-const HOLDER = /^waiting at \/r for \/r\/_c_\S+ \(session 0x\w+, data "holder"/;
-const LEASE = /^waiting at \/r for a lease: 1 of 1 are taken, the oldest is \/r\/leases\/_c_/;
+const HOLDER = /^waiting at \/r behind holder; if that process has died, for up to 60 s$/;
+const LEASE =
+  /^waiting at \/r for a lease: 1 of 1 are taken, the oldest is \/r\/leases\/_c_\S+; if that process has died/;
+const NAMELESS = /^waiting at \/r behind the session 0x\w+; if that process has died, for up to 60 s$/;
 const select = (client, done) => {
   const takeLeadership = (_client, { signal }) => new Promise((end) => done(signal.addEventListener('abort', end)));
   new LeaderSelector(client, '/r', { takeLeadership }).start();
@@ -27,6 +29,7 @@ it.each([
   ['a semaphore', (client) => new InterProcessSemaphoreV2(client, '/r', 1).acquire(), LEASE],
   ['a semaphore mutex', (client) => new InterProcessSemaphoreMutex(client, '/r').acquire(), LEASE],
   ['a latch', (client) => new LeaderLatch(client, '/r', { id: 'holder' }).start().leadership(), HOLDER],
+  ['a latch without an id', (client) => new LeaderLatch(client, '/r', { id: '' }).start().leadership(), NAMELESS],
   ['a selector', (client) => new Promise((done) => select(client, done)), HOLDER],
 ])('%s logs the holder after three seconds, and only once', async (_, take, expected) => {
   const clock = new TestingClock();

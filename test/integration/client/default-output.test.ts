@@ -1,0 +1,64 @@
+/** What a client without a logger prints beside a real server. `simulate/default-output.test.ts` walks the recipes. */
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { InterProcessMutex, lockManager } from 'zookeeper-recipes-ts';
+import { TestingClock, TestingServer } from 'zookeeper-server-ts/testing';
+
+function noteLines(): string[] {
+  const lines: string[] = [];
+  const write = vi.spyOn(process.stderr, 'write').mockImplementation((line) => lines.push(String(line).trim()) > 0);
+  onTestFinished(() => write.mockRestore());
+  return lines;
+}
+
+it('a client names an address that refuses it after two seconds, and only once', async () => {
+  const lines = noteLines();
+  const clock = new TestingClock();
+  await using server = await TestingServer.start();
+  await server.stop();
+  const builder = CuratorFramework.builder({ clock, sessionTimeoutMs: 16_000 }).connectString(server.connectString);
+  await using client = builder.build();
+  await client.start().waitForState('SUSPENDED');
+  await clock.advance(2_100);
+  const line = `no session could be opened yet (${server.connectString}: connect ECONNREFUSED`;
+  expect(lines).toEqual([expect.stringContaining(line)]);
+  await clock.advance(20_000);
+  expect([client.state, lines.length]).toEqual(['LOST', 1]);
+});
+
+it('a client prints nothing if another of its addresses accepts it', async () => {
+  const lines = noteLines();
+  const clock = new TestingClock();
+  await using server = await TestingServer.start({ clock });
+  await using stopped = await TestingServer.start();
+  await stopped.stop();
+  const hosts = `${stopped.connectString},${server.connectString}`;
+  const clients = await Promise.all(Array.from({ length: 8 }, () => connect(hosts, { clock })));
+  await clock.advance(5_000);
+  await Promise.all(clients.map((client) => client.close()));
+  expect(lines).toEqual([]);
+});
+
+it('a client says that the servers have ended its session, and what it held', async () => {
+  const lines = noteLines();
+  await using server = await TestingServer.start();
+  const client = await connect(server.connectString, recommended);
+  await new InterProcessMutex(client, '/import').acquire();
+  const lost = client.waitForState('LOST');
+  await server.expireSession(client.sessionId);
+  await lost;
+  await client.close();
+  // On a busy machine, the lock may have its own line before that.
+  expect(lines.join('\n')).toMatch(/lost .*the lock \/import: /);
+  expect(lines.at(-1)).toMatch(/^zookeeper:framework lost the session.*: session 0x\w+ has ended on the servers$/);
+});
+
+it('a callback that blocks the event loop for longer than its session has lost its lock', async () => {
+  const lines = noteLines();
+  await using server = await TestingServer.start();
+  const client = await connect(server.connectString, { sessionTimeoutMs: 1_000 });
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, client.zookeeper.sessionTimeoutMs);
+  await lockManager(client, '/locks').request('import', block);
+  await client.close();
+  expect(lines).toEqual([expect.stringMatching(/lost .*the lock \/locks\/import: .*timeout/)]);
+});
