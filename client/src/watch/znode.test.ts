@@ -28,6 +28,11 @@ describe('a znode in JSON', () => {
   });
 });
 
+it('a znode converts to its text', () => {
+  const znode = Znode.of('/a', '500');
+  expect([Number(znode), String(znode), BigInt(znode), `${znode} ms`]).toEqual([500, '500', 500n, '500 ms']);
+});
+
 describe('a znode made without a server', () => {
   it('holds text and bytes as they are, and anything else as JSON', () => {
     expect(Znode.of('/a').data).toEqual(Buffer.alloc(0));

@@ -52,6 +52,11 @@ export class Znode {
     return this.data.toString();
   }
 
+  /** The same as {@link text}. So `Number(node)` and `String(node)` read the data. */
+  toString(): string {
+    return this.text();
+  }
+
   /** The data as JSON. @throws SyntaxError that names path and version */
   json(): unknown {
     try {
