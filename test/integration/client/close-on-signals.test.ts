@@ -122,6 +122,11 @@ describe('closeOnSignals', () => {
     expect(output).toBe('ready\ndisposed\ncalled\n');
   });
 
+  it.each(['{}', 'Object.create(null)'])('takes %s for the default options', async (options) => {
+    const result = await stop(`closeOnSignals(client, ${slow}, ${options});`, 'SIGTERM');
+    expect(result).toEqual({ code: null, endedBy: 'SIGTERM', output: 'ready\nclosed\n', isAlive: false });
+  });
+
   it('skips what is absent', async () => {
     const result = await stop(`closeOnSignals(null, client, false, '', ${slow}, undefined);`, 'SIGTERM');
     expect([result, logged]).toEqual([
@@ -170,7 +175,7 @@ describe('closeOnSignals', () => {
   it('refuses at the call what it cannot close', async () => {
     await using client = await connect(server.connectString);
     const listeners = process.listenerCount('SIGTERM');
-    for (const wrong of [true, 8000, {}, { stop() {} }, Promise.resolve(client), client.usingNamespace('a')])
+    for (const wrong of [true, 8000, new Map(), [], { stop() {} }, Promise.resolve(client), client.usingNamespace('a')])
       expect(() => closeOnSignals(client, wrong)).toThrow(/argument 2 of closeOnSignals/);
     expect(() => closeOnSignals({ timeoutMs: 1 }, client)).toThrow(/Options come last/);
     expect(() => closeOnSignals(client, { timeoutMs: '8000' })).toThrow(/timeoutMs/);
