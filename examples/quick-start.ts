@@ -5,7 +5,7 @@ import { ZooKeeperServer } from 'curator-ts/server';
 // The fluent client. With a ZooKeeper of your own, leave the server out and connect to 'zk1:2181,zk2:2181'.
 const server = await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 });
 const client = CuratorFramework.builder(recommended).connectString(server.connectString).build().start();
-closeOnSignals(server, client);
+closeOnSignals(server, client, { timeoutMs: 8_000 });
 await client.create().orSetData().creatingParentsIfNeeded().forPath('/config/greeting', 'hello');
 
 // Master selection: one process leads, and the next takes over if it stops or throws.

@@ -16,8 +16,8 @@ import { describeFailure, messageOf, readFailure } from './failure.ts';
  * stack. An outage logs one line when it begins, one when it ends, and one if the session was lost. A long wait is
  * logged once for each client and path.
  *
- * Without a logger, `DEBUG` selects lines: `zookeeper:framework`, `zookeeper:session`, `zookeeper:listener` and
- * `zookeeper:recipe`.
+ * Without a logger, errors, losses and long waits go to the standard error output. `DEBUG` selects more lines:
+ * `zookeeper:framework`, `zookeeper:session`, `zookeeper:listener` and `zookeeper:recipe`.
  */
 export interface Logger {
   debug(line: string): void;

@@ -1,6 +1,7 @@
 /** The programs of `docs/guides/`, type-checked against the installed package, and run as their pages say. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, it } from 'vitest';
 import { programsOf } from '../../support/manual/blocks.fixture.ts';
 import { USER_PAGES } from '../../support/manual/pages.fixture.ts';
@@ -28,6 +29,31 @@ const found = ({ stdout }: Program, pattern: RegExp): string[] =>
   [...stdout.matchAll(pattern)].map(([, text = '']) => text);
 const tokenOf = (program: Program): number => Number(found(program, /token (\d+)/g)[0]);
 
+/** Three instances run for longer than a wait stays silent, and are then replaced one by one, while `feed` makes work. */
+const deployment = (works: string, feed?: (reader: Reader, round: number) => Promise<unknown>): Scenario => ({
+  shows: 'prints nothing of ours but the line about a wait, with three processes and a deployment',
+  async run(reader) {
+    const { start, server } = reader;
+    const started = async (count: number) => {
+      const sessions = server.sessions.length + count;
+      const instances = Array.from({ length: count }, () => start());
+      await eventually(() => expect(server.sessions).toHaveLength(sessions));
+      return instances;
+    };
+    const old = await started(3);
+    const next: typeof old = [];
+    await sleep(4_000);
+    for (const [round, instance] of old.entries()) {
+      next.push(...(await started(1)));
+      await feed?.(reader, round);
+      await instance.terminate();
+    }
+    await feed?.(reader, old.length);
+    await eventually(() => expect(next.map(({ program }) => program.stdout).join()).toContain(works));
+    await Promise.all(next.map((instance) => instance.terminate()));
+  },
+});
+
 /** A program is on the page of its name, unless it is listed here. */
 const PAGES: Record<string, string> = {
   catalog: 'locks',
@@ -51,6 +77,7 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
   ],
 
   leader: [
+    deployment('sending invoices'),
     {
       shows: 'has one leader, whose successor takes over after a stop and after a crash',
       async run({ start, hasChildren }) {
@@ -113,6 +140,7 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
   ],
 
   locks: [
+    deployment('imported'),
     {
       shows: 'begins the second import when the first has ended',
       async run({ start }) {
@@ -162,6 +190,7 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
   ],
 
   jobs: [
+    deployment('sending to 3@', ({ client }, round) => new JobQueue(client, '/jobs/mail').add(`${round}@example.org`)),
     {
       shows: 'runs the job of a crashed worker again, without counting an attempt',
       async run({ start, finish, hasChildren }) {
@@ -279,6 +308,7 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
   ],
 
   queues: [
+    deployment('shipping order3', ({ finish }, round) => finish(`order${round}`)),
     {
       shows: 'delivers each item to one consumer',
       async run({ start, finish, server, hasChildren }) {
@@ -314,10 +344,10 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
   ],
 
   watching: [
+    deployment('shop3 goes', ({ client }, round) => client.create(`/routes/shop${round}`, { parents: true })),
     {
       shows: 'follows a path that does not exist yet, also into a new session',
-      // The client logs the lost session.
-      stderr: /^(zookeeper:.*\n)*$/,
+      stderr: /^zookeeper:framework lost the session: session 0x\w+ has ended on the servers\n$/,
       async run({ start, zkcli, client, server }) {
         const { program, terminate } = start();
         await program.prints('routes: 0');
