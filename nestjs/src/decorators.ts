@@ -13,7 +13,8 @@ const QUEUE_OPTIONS = new Set(['name', 'scope']);
 
 /**
  * Lets the method `process` of a provider work on the jobs of a registered queue, as `JobQueue.work` does. A provider with
- * the scope of a request is made for each job, which is its `REQUEST`.
+ * the scope of a request is made for each job, which is its `REQUEST`. The method may return an Observable, whose last
+ * value is the job's result.
  * @param options or `{ inject, useFactory }`, which computes them from other providers
  */
 export function Processor(
@@ -72,6 +73,7 @@ export interface CronOptions extends Omit<ScheduleOptions, 'cron' | 'everyMs'> {
 
 /**
  * Runs a method at each tick, on one of all instances, as `schedule` does. It gets the leadership and the tick's `Date`.
+ * It may return an Observable.
  *
  * Unlike in `@nestjs/schedule`, the default time zone is UTC, a tick that throws is retried, and the latest missed tick runs.
  *
@@ -115,6 +117,7 @@ function checkCronOptions(call: string, options: CronOptions) {
  * It gets the leadership, and must stop its work when `leadership.signal` fires. That also fires when a shutdown begins.
  *
  * If the method returns earlier, the instance still leads. If it throws, the error is logged, and another instance leads.
+ * An Observable that it returns runs until it ends, or the signal unsubscribes.
  * @param name the election lies at `/leaders/<name>`. A name that begins with a slash is the whole path
  * @param options or `{ inject, useFactory }`, which computes them from other providers
  */

@@ -10,9 +10,11 @@ import {
   PAGE_HABITS,
   STATE_HABITS,
   TICK_HABITS,
+  WORK_HABITS,
 } from '../habits/bullmq.ts';
 import { kindOf } from '../json/read-back.ts';
 import type { JobInfo, JobState } from './inspect/job-info.ts';
+import { WORK_OPTIONS } from './options.ts';
 import { TICK_OPTIONS, type TickOptions } from './produce/schedules.ts';
 import { JOB_OPTIONS, type JobOptions } from './store/new-job.ts';
 
@@ -110,6 +112,18 @@ export function checkState(state: JobState, states: readonly JobState[]): void {
     throw new InvalidArgumentError('state', `one state is needed, not ${nameOfKind(state)}: pass one of ${known}`);
   const meant = states.find((each) => each === STATE_HABITS.get(state));
   throw new InvalidArgumentError('state', `${state} is not one of ${known}${meant ? `: write ${meant}` : ''}`);
+}
+
+/**
+ * @param above the function whose callers a warning names
+ * @throws InvalidArgumentError
+ */
+export function checkWork(work: unknown, options: object, above: Parameters<typeof warnOfMistake>[1]): void {
+  if (typeof work !== 'function')
+    throw new InvalidArgumentError('work', `a function is needed, not ${nameOfKind(work)}: ${WORK_HABITS.usage}`);
+  // BullMQ's processor is (job, token, signal). A second parameter alone may be a program's own.
+  if (work.length > 2) warnOfMistake('a handler of work() gets only the job: read job.token and job.signal', above);
+  checkOptions('work(work, options)', options, WORK_OPTIONS);
 }
 
 const isJobOption = (name: string): boolean => ADD_OPTIONS.has(name) || JOB_HABITS.advice.has(name);

@@ -8,6 +8,7 @@ import {
   type TimedHandler,
   type WorkMessage,
 } from 'zookeeper-client-ts/internal';
+import { runWork } from '../call/run-work.ts';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { isInterruption, type Ownership } from '../ownership/ownership.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
@@ -139,7 +140,8 @@ export class Attempt {
             return { outcome: 'skipped', durationMs: this.#elapsedMs, lastJob: earlier };
         }
       }
-      await callHandler(this.#scope.client.clock, () => work(this.#leadership, new Date(tick)), this.#toHandler);
+      const call = () => work(this.#leadership, new Date(tick));
+      await callHandler(this.#scope.client.clock, () => runWork(call, this.#leadership), this.#toHandler);
       return { outcome: 'done', durationMs: this.#elapsedMs, lastJob: isUnfinished && tick };
     } catch (thrown) {
       return isInterruption(signal, thrown)

@@ -9,7 +9,7 @@ import type { Task } from './attempt.ts';
 
 /** The job that a schedule adds at each tick, with the options of `add`. */
 export interface ScheduledJob<T> extends Omit<JobOptions, 'id'> {
-  /** A `JobQueue`, or anything else that ignores an id which it knows. The result of `add` is awaited. */
+  /** A `JobQueue`, or anything else that ignores an id which it knows. The result of `add` is awaited, or subscribed to. */
   readonly queue: { add(data: T, options: { readonly id: string; readonly signal: AbortSignal }): unknown };
   /** The job's data, or a function that makes it for a tick. */
   readonly data: T | ((tick: Date) => T | Promise<T>);
@@ -55,7 +55,7 @@ export function toTask<T>(path: string, job: ScheduledJob<T>): Task {
   return {
     async work({ signal }, tick) {
       const id = idAt(tick);
-      await queue.add(await dataAt(tick), { ...Object.fromEntries(given), id, signal });
+      return await queue.add(await dataAt(tick), { ...Object.fromEntries(given), id, signal });
     },
     isUnfinished: job.skipIfUnfinished ? toIsUnfinished(queue, idAt) : undefined,
   };

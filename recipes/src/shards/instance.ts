@@ -19,6 +19,7 @@ import {
   workloadOf,
 } from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
+import { runWork } from '../call/run-work.ts';
 import { RecipeEvents } from '../lifecycle/error-events.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -97,7 +98,7 @@ export class Instance extends Listenable<ShardsEvents> {
       report,
       admission: new Admission(client, path, signal, report),
       log: this.#log,
-      work: async (key, ownership) => await runCallback(this, () => work(key, ownership)),
+      work: (key, ownership) => runCallback(this, () => runWork(() => work(key, ownership), ownership)),
       isWanted: (key) => this.#phase === 'taking' && this.#assigned.has(key) && client.lifecycle !== 'STOPPED',
       isClaimedByAnother: (key) => {
         const owner = this.#present?.assignment.owners.get(fingerprintOf(key));

@@ -94,7 +94,8 @@ const ID_LENGTH_MAX = 256;
 /**
  * Runs `work` for each key, in one of the processes that use the same path. It starts at once. The work must go on until
  * `ownership.signal` fires, and then return: only then does the key pass on, unless the session has ended. Each run has
- * a higher `ownership.token` than all earlier runs of its key.
+ * a higher `ownership.token` than all earlier runs of its key. An Observable that the work returns runs until it ends, or
+ * the signal unsubscribes.
  *
  * If the instances know the same keys, no share is more than a quarter above the mean, or one key if that is more.
  * When an instance joins or leaves, few keys move besides its own. An owner gives a key up only to an instance that

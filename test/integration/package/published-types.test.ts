@@ -32,7 +32,14 @@ latch.on('notLeader', (held) => {
 // @ts-expect-error
 await client.withSession(async ({ signal }) => signal.reason.nothing);
 const jobs = new JobQueue<string, number>(client, '/e');
-import { fromEvent } from 'rxjs';
+import { fromEvent, map, of } from 'rxjs';
+jobs.work(({ data }) => of(data.length));
+jobs.work(async ({ data }) => (data === '' ? 0 : of(data).pipe(map(({ length }) => length))));
+new JobQueue<string, { state: 'sent' | 'refused' }>(client, '/h').work(() => of(1).pipe(map(() => ({ state: 'sent' }))));
+// @ts-expect-error
+jobs.work(({ data }) => of(data));
+// @ts-expect-error
+jobs.work(async () => of(1, undefined));
 import { lead, shards } from './index.js';
 for (const source of [client, client.zookeeper, latch, cache, queue, jobs, lead(client, '/f', () => 1), shards(client, '/g', { keys: [] }, () => 1)])
   fromEvent(source, 'error');

@@ -181,6 +181,18 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       const leader = recipes.lead(client, '/a', async ({ token, signal }) => console.log(token + 1n, signal.aborted));
       leadership$(leader).subscribe((held) => held?.token.toString());
       zk.closeOnSignals(client, leader);`,
+    'derives the type of a handler, and reads its result': `
+      type Handler = Parameters<recipes.JobQueue<Job, string>['work']>[0];
+      const trimmed = (handler: Handler): Handler => async (job) => (await handler(job)).trim();
+      new recipes.JobQueue<Job, string>(client, '/a').work(trimmed(() => ''));`,
+    'leaves the types within a handler to the compiler': `
+      declare function load<T extends { state: string }>(id: number): Promise<T>;
+      const queue = new recipes.JobQueue<Job, { state: 'sent' | 'refused' }>(client, '/a');
+      queue.work(async () => ({ state: 'sent' }));
+      queue.work(({ data }) => load(data.id));
+      queue.work(() => new Promise((resolve) => resolve({ state: 'sent' })));
+      new recipes.JobQueue<Job, void>(client, '/a').work(() => new Promise((resolve) => resolve()));
+      <T, R>(queue: recipes.JobQueue<T, R>, handle: (data: T) => R | Promise<R>) => queue.work(({ data }) => handle(data));`,
     'gives the builder the options of connect': `
       zk.CuratorFramework.builder({ ...zk.recommendedForApache, operationTimeoutMs: 1 }).connectString('').build().start();`,
     'updates a job, finds jobs by their data, and limits tenants': `

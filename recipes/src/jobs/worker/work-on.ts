@@ -1,6 +1,7 @@
 /** Calls a program's function for one job, and ends the attempt by its outcome. */
 
 import { callHandler } from 'zookeeper-client-ts/internal';
+import { type ObservableOf, runWork } from '../../call/run-work.ts';
 import { isInterruption } from '../../ownership/ownership.ts';
 import { isStoppedByDrain } from '../../work/draining.ts';
 import type { Handled } from '../../work/message-loop.ts';
@@ -13,10 +14,19 @@ import type { RunningJob } from './running-job.ts';
  */
 export type JobHandler<T, Result> = (job: ResumableJob<T>) => Result | PromiseLike<Result>;
 
+/**
+ * Does a job, and may return an Observable. Its last value is then the job's result, and its error fails the attempt.
+ * `job.signal` unsubscribes, and the job is then not done.
+ * @inline
+ */
+export type ObservableJobHandler<T, Result> = (
+  job: ResumableJob<T>,
+) => Result | ObservableOf<Result> | PromiseLike<Result | ObservableOf<Result>>;
+
 /** Resolves when the call is over, or when its job was taken away. Never rejects. */
 export function workOn<T, Result>(
   running: RunningJob<T, Result>,
-  handler: JobHandler<T, Result>,
+  handler: ObservableJobHandler<T, Result>,
   report: (error: unknown, id: string, attempt: number) => void,
 ): Promise<Handled | undefined> {
   const { job, span, held } = running;
@@ -31,12 +41,9 @@ export function workOn<T, Result>(
     running.hasHeardInterruption ? running.release() : running.complete(result).catch(fail);
   return new Promise((resolve) => {
     running.onTakenAway = () => resolve(undefined);
-    const call = async () =>
-      await callHandler(
-        running.client.clock,
-        () => handler(job),
-        () => running,
-      );
+    // By the handler's type, both its result and the values of its Observable are a `Result`.
+    const work = () => runWork(() => handler(job), running) as Promise<Result>;
+    const call = () => callHandler(running.client.clock, work, () => running);
     (span === undefined ? call() : span.run(call)).then(
       (result) => resolve(running.isOpen ? { settling: complete(result) } : undefined),
       (error: unknown) => resolve({ settling: fail(error) }),

@@ -20,7 +20,7 @@ const DEADLINE_MS = 10_000;
 const SECRET = 'hunter2';
 
 /** What has happened in a cell. */
-interface Seen {
+export interface Seen {
   /** In ms since the start. */
   readonly calls: number[];
   firstCalled?: SimulatedProcess;
@@ -61,7 +61,7 @@ export const failAssertion = (place: Place): Promise<void> =>
     await sleep(60_000);
   });
 
-async function provoke(place: Place, processes: readonly SimulatedProcess[], hosts: string): Promise<void> {
+export async function provoke(place: Place, processes: readonly SimulatedProcess[], hosts: string): Promise<void> {
   await sleep(1000);
   if (place.provoke === 'outage') for (const each of processes) void each.cutOff(SESSION_MS * 0.8);
   else if (place.provoke === 'SIGTERM') for (const each of processes) void each.sigterm();
@@ -85,7 +85,11 @@ async function run(world: SimulatedWorld, cell: Cell): Promise<void> {
   const startedAt = Date.now();
   const processes = Array.from({ length: instances }, (_, index) => {
     const self: SimulatedProcess = world.process(`i${index}`, () =>
-      instance(cell, hosts, seen, toCode(cell, self, seen, startedAt)),
+      instance(
+        cell,
+        { hosts, logger: hasLogger(cell) ? toLogger(seen) : undefined },
+        toCode(cell, self, seen, startedAt),
+      ),
     );
     return self;
   });
@@ -104,11 +108,13 @@ async function run(world: SimulatedWorld, cell: Cell): Promise<void> {
 /** One process runs without a logger, so that both ways of reporting are walked. Only a logger learns of a lost session. */
 const hasLogger = ({ instances, behaviour }: Cell): boolean => instances > 1 || behaviour === 'blocks';
 
-async function instance(cell: Cell, hosts: string, seen: Seen, code: Code): Promise<void> {
-  const { place, behaviour } = cell;
+export async function instance(
+  { place, behaviour }: Pick<Cell, 'place' | 'behaviour'>,
+  { hosts, logger }: { readonly hosts: string; readonly logger: Logger | undefined },
+  code: Code,
+): Promise<void> {
   if (place.isUncaught) process.on('uncaughtException', (error) => console.error('uncaught:', describe(error)));
   try {
-    const logger = hasLogger(cell) ? toLogger(seen) : undefined;
     const options = { sessionTimeoutMs: SESSION_MS, logger, ...place.options?.(code) };
     // `connect` passes a provider on as the builder does, although its type takes only a string.
     const client = await connect((place.ensemble?.(code, hosts) ?? hosts) as string, options);
@@ -122,7 +128,7 @@ async function instance(cell: Cell, hosts: string, seen: Seen, code: Code): Prom
 const describe = (error: unknown): string =>
   error instanceof Error ? `${error.stack}\n${error.cause === undefined ? '' : describe(error.cause)}` : '';
 
-function toLogger({ entries }: Seen): Logger {
+export function toLogger({ entries }: Seen): Logger {
   const unused = () => undefined;
   return {
     ...{ debug: unused, info: unused, warn: unused, error: unused },

@@ -8,7 +8,7 @@ export type Behaviour = (typeof BEHAVIOURS)[number];
 export const PATH = '/shop';
 
 /** The program's code. It misbehaves at every call; SIGTERM comes only at the first. */
-export type Code = () => Promise<void> | undefined;
+export type Code = (...args: unknown[]) => Promise<void> | undefined;
 
 /**
  * - `work`: the instances share it, so it can pass from one to the next;
@@ -35,6 +35,8 @@ export interface Place {
   readonly steady?: Partial<Record<Behaviour, string>>;
   /** The mean pause that each instance keeps at a steady pace. Default: the time until a dead process loses its session. */
   readonly pauseMs?: number;
+  /** Whether we subscribe to an Observable that the code returns. By default it stays a result, or is ignored. */
+  readonly observable?: 'runs' | 'runs without a signal' | undefined;
   /** Its error is reported as an uncaught one. */
   readonly isUncaught?: true;
   readonly options?: (code: Code) => ConnectOptions;

@@ -1,6 +1,7 @@
 /** Walks every place where we call a program's code through every way in which that code can go wrong. */
 import { describe, expect, it, vi } from 'vitest';
 import { type Cell, failAssertion, walk } from './cell.fixture.ts';
+import { checkNotSubscribed, compareWithPromise, ENDS } from './observable-cell.fixture.ts';
 import { BEHAVIOURS, WITHOUT } from './place.fixture.ts';
 import { publishedCallbacks } from './published-callbacks.fixture.ts';
 import { PLACES, WITHOUT_ROW } from './table.fixture.ts';
@@ -26,6 +27,16 @@ describe.each(PLACES.map((place) => [place.name, place] as const))('%s', (_name,
   it('is not repeated without end or in silence, whatever it does', { tags: ['long'] }, () =>
     walk(cells.filter((cell) => !isShort(cell))),
   );
+
+  const ends = ENDS.filter((end) => place.observable === 'runs' || end !== 'comes after the signal');
+  if (place.observable !== undefined) {
+    for (const end of ends) {
+      const tags = end === 'never ends' ? [] : ['long'];
+      it(`runs a returned Observable that ${end}`, { tags }, () => compareWithPromise(place, end));
+    }
+  } else if (place.kind === 'work' || place.kind === 'listener') {
+    it('does not subscribe to a returned Observable', { tags: ['long'] }, () => checkNotSubscribed(place));
+  }
 });
 
 it('the table has every function that the published types take, and no other', { tags: ['long'] }, () => {

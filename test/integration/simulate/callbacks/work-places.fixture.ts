@@ -42,8 +42,9 @@ const EACH_START = 'the program calls it again at each start';
 
 const job = (name: string, options: WorkOptions, hangs: RegExp): Place => ({
   name,
-  covers: ['JobHandler'],
+  covers: ['JobHandler', 'ObservableJobHandler', 'ObservableOf.subscribe'],
   kind: 'work',
+  observable: 'runs',
   names: ['JobQueue', PATH, 'order-17', 'attempt 1'],
   told: { hangs, blocks: JOB_CRASHES, kills: JOB_CRASHES },
   start: (client, code) => jobsOf(client).work(code, options),
@@ -54,6 +55,7 @@ const message = (name: string, options: OnMessageOptions, more: Partial<Place>):
   name,
   covers: ['CallbackConsumer'],
   kind: 'work',
+  observable: options.delivery === 'at-most-once' ? 'runs without a signal' : 'runs',
   names: ['DistributedQueue', PATH, 'queue-0000000000', ...(options.maxAttempts ? ['attempt 1'] : [])],
   start: (client, code) => queueOf(client).onMessage(code, options),
   provoke: put,
@@ -68,6 +70,7 @@ const tick = (name: string, covers: string[], start: Start): Place => ({
   name,
   covers,
   kind: 'work',
+  observable: 'runs',
   names: ['schedule', PATH, '2026-01-01T00:00', 'attempt 1'],
   told: { hangs: /tick 2026\S+ of the schedule \/shop has been running/, blocks: TICK_CRASHES, kills: TICK_CRASHES },
   start,
@@ -94,6 +97,7 @@ export const WORK_PLACES: Place[] = [
     ...job("a job's serializer", {}, /./),
     covers: ['Serializer.deserialize'],
     names: ['JobQueue', PATH, 'order-17'],
+    observable: undefined,
     told: { blocks: JOB_CRASHES, kills: JOB_CRASHES },
     without: SYNCHRONOUS,
     start: (client, code) => jobsOf(client, reading(code)).work(() => sleep(1)),
@@ -129,6 +133,7 @@ export const WORK_PLACES: Place[] = [
     {},
     {
       covers: ['Serializer.deserialize'],
+      observable: undefined,
       told: { kills: BY_MANAGER },
       without: SYNCHRONOUS,
       steady: { blocks: 'an item is read before its run is noted', kills: 'an item is read before its run is noted' },
@@ -141,15 +146,19 @@ export const WORK_PLACES: Place[] = [
   tick('a period', ['oncePerPeriod(work)'], (client, code, { behaviour }) =>
     oncePerPeriod(client, PATH, periodOf(behaviour), code),
   ),
-  tick(
-    "the data of a tick's job",
-    ['ScheduledJob.data', 'ScheduledJob.id', 'ScheduledJob.queue.add'],
-    (client, code, { behaviour }) =>
+  {
+    ...tick("the data of a tick's job", ['ScheduledJob.data', 'ScheduledJob.id'], (client, code, { behaviour }) =>
       schedule(client, PATH, { cron: cronOf(behaviour) }, { queue: { add: () => undefined }, data: code }),
+    ),
+    observable: undefined,
+  },
+  tick("the queue of a tick's job", ['ScheduledJob.queue.add'], (client, code, { behaviour }) =>
+    schedule(client, PATH, { cron: cronOf(behaviour) }, { queue: { add: code }, data: 'data' }),
   ),
   {
     ...leader,
     name: 'takeLeadership',
+    observable: 'runs',
     covers: ['LeaderSelectorListener.takeLeadership'],
     names: ['LeaderSelector', PATH, 'takeLeadership', 'attempt 1'],
     told: { hangs: /LeaderSelector \/shop: takeLeadership must return/, kills: BY_MANAGER },
@@ -166,6 +175,7 @@ export const WORK_PLACES: Place[] = [
   {
     ...leader,
     name: 'the work of lead',
+    observable: 'runs',
     covers: ['lead(work)'],
     names: ['lead', PATH, 'the work threw', 'attempt 1'],
     told: { hangs: /lead \/shop: the work must return/, kills: BY_MANAGER },
@@ -178,16 +188,19 @@ export const WORK_PLACES: Place[] = [
   },
   {
     name: 'the work for a key',
+    observable: 'runs',
     covers: ['shards(work)'],
     kind: 'work',
     names: ['shards', PATH, 'key "acme"', 'attempt 1'],
     told: { hangs: /shards: the work for the key "acme" of \/shop must return/, kills: BY_MANAGER },
     steady: { blocks: NEXT_OWNS, kills: NEXT_OWNS, throws: 'the key must be served, so its pause grows only to 30 s' },
     start(client, code, { behaviour }) {
-      const instance = shards(client, PATH, { keys: ['acme'] }, async (_key, held) => {
-        await code();
-        await untilSignal(held);
-      });
+      const instance = shards(
+        client,
+        PATH,
+        { keys: ['acme'] },
+        async (_key, held) => (await code(held)) ?? untilSignal(held),
+      );
       // The work may run for ever. It hangs if it ignores its signal.
       if (behaviour === 'hangs') setTimeout(() => instance.setKeys([]), 5000);
     },
