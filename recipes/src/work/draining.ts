@@ -1,15 +1,25 @@
 /** What a consumer and its callbacks tell a drain of their client. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { isAskedToStop, type Work, workloadOf } from 'zookeeper-client-ts/internal';
+import { isInterruption } from '../ownership/ownership.ts';
 
 /** Makes the drain wait until `ended` resolves. */
 export function waitInDrain(client: CuratorFramework, work: Work, ended: Promise<unknown>): void {
   void ended.then(workloadOf(client)?.add(work));
 }
 
-/** Whether a handler threw only because the drain asked one of its locks to stop. That is no failure of its job. */
-export const isStoppedByDrain = (client: CuratorFramework | undefined, error: unknown): boolean =>
-  client !== undefined && workloadOf(client)?.isStopped === true && isAskedToStop(error);
+/**
+ * Whether a handler threw only because the drain asked one of its locks to stop, or because its consumer's signal fired.
+ * That is no failure of its job.
+ */
+export function isStopped(
+  client: CuratorFramework | undefined,
+  signal: AbortSignal | undefined,
+  error: unknown,
+): boolean {
+  if (signal && isInterruption(signal, error)) return true;
+  return client !== undefined && workloadOf(client)?.isStopped === true && isAskedToStop(error);
+}
 
 const NAMES_MAX = 3;
 

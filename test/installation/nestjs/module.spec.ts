@@ -50,6 +50,7 @@ import {
   WorkerHost,
 } from 'curator-ts/nestjs';
 import { TestingServer } from 'curator-ts/testing';
+import { defer, finalize, map, NEVER, timer } from 'rxjs';
 
 jest.setTimeout(20_000);
 
@@ -445,6 +446,19 @@ describe('@Processor', () => {
     expect(await Promise.all(jobs.map((job) => job.result()))).toEqual(['a', 'b']);
   });
 
+  it('stops at the signal of its options', async () => {
+    const stopping = new AbortController();
+    @Processor('mail', { signal: stopping.signal })
+    class Mailer {
+      process() {}
+    }
+    const queue = queueOf(await start({ imports: [forRoot(), MAIL], providers: [Mailer] }));
+    await (await queue.add(1)).result();
+    stopping.abort();
+    await until(async () => (await queue.getWorkers()).length === 0);
+    expect(trouble()).toEqual([]);
+  });
+
   it('uses the options that its own module has registered', async () => {
     @Processor('mail')
     class Mailer {
@@ -589,6 +603,30 @@ describe('@Leader', () => {
     await until(() => events.length === 3);
     expect(events).toEqual(['a leads', 'a ends', 'a leads']);
   });
+});
+
+it.each([Scope.DEFAULT, Scope.REQUEST])('the Observables of decorated methods run, in the scope %s', async (scope) => {
+  @Processor({ name: 'mail', scope })
+  class Service {
+    process({ data }: Job<string>) {
+      return timer(1).pipe(map(() => `sent ${data}`));
+    }
+    @Cron(EACH_SECOND, { name: 'report' })
+    report() {
+      return defer(async () => events.push('tick'));
+    }
+    @Leader('relay')
+    relay() {
+      return NEVER.pipe(finalize(() => events.push('unsubscribed')));
+    }
+  }
+  const app = await start({ imports: [forRoot(), MAIL], providers: [Service] });
+  expect(await (await queueOf(app).add('a')).result()).toBe('sent a');
+  await until(() => events.includes('tick'));
+  expect(events).not.toContain('unsubscribed');
+  await app.close();
+  expect(events).toContain('unsubscribed');
+  expect(trouble()).toEqual([]);
 });
 
 it('a model has its value in constructors already, and follows its znode', async () => {

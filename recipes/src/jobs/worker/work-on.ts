@@ -3,7 +3,7 @@
 import { callHandler } from 'zookeeper-client-ts/internal';
 import { type ObservableOf, runWork } from '../../call/run-work.ts';
 import { isInterruption } from '../../ownership/ownership.ts';
-import { isStoppedByDrain } from '../../work/draining.ts';
+import { isStopped } from '../../work/draining.ts';
 import type { Handled } from '../../work/message-loop.ts';
 import type { ResumableJob } from './job.ts';
 import type { RunningJob } from './running-job.ts';
@@ -28,11 +28,12 @@ export function workOn<T, Result>(
   running: RunningJob<T, Result>,
   handler: ObservableJobHandler<T, Result>,
   report: (error: unknown, id: string, attempt: number) => void,
+  workerSignal: AbortSignal | undefined,
 ): Promise<Handled | undefined> {
   const { job, span, held } = running;
   const reportOwn = (error: unknown) => report(error, job.id, job.attempt);
   const fail = (error: unknown): Promise<void> => {
-    if (isStoppedByDrain(running.client, error)) return running.release();
+    if (isStopped(running.client, workerSignal, error)) return running.release();
     if (!running.expects(error) && (held.isHeld() || !isInterruption(job.signal, error))) reportOwn(error);
     return running.isOpen ? running.fail(error).catch(reportOwn) : Promise.resolve();
   };
