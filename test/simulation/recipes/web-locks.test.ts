@@ -92,10 +92,18 @@ describe('request', () => {
     expect([await isFree('a'), await isFree('a', 'shared')]).toEqual([false, true]);
   });
 
+  it('takes a name that starts with a dash, which the standard reserves, also in a list', async () => {
+    const { run, locks, hold, isFree } = await start();
+    await hold('-a');
+    expect([await isFree('-a'), await isFree('a'), await isFree('--a')]).toEqual([false, true, true]);
+    expect(run.childrenAt('/locks/-a')).toHaveLength(1);
+    const request = (names) => run.perform(() => locks.request(names, { ifAvailable: true }, (lock) => lock?.name));
+    expect([await request(['b', '-a']), await request(['-1', '-b'])]).toEqual([undefined, '-1,-b']);
+  });
+
   const { signal } = new AbortController();
   const work = () => expect.unreachable();
   it.each([
-    ['NotSupportedError', '-a', work],
     ['NotSupportedError', 'a', { steal: true }, work],
     ['NotSupportedError', 'a', { ifAvailable: true, signal }, work],
     ['TypeError', 'a', { mode: 'both' }, work],
@@ -149,6 +157,10 @@ describe('query', () => {
       '😀',
       'größe',
       '%u',
+      '-',
+      '-a',
+      '%2Da',
+      '-0000000001',
     ];
     for (const name of names) await hold(name);
     await run.perform(() => run.client.create('/locks/100%'));
