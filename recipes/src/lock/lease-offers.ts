@@ -1,6 +1,8 @@
 /**
  * The semaphore's shortcut. Short leases end faster than turns pass. So a caller that finds free leases in its turn
  * offers them to the callers of its client that wait behind it. An offer grants nothing: each caller still counts.
+ *
+ * A call that may not wait learns here of the earlier callers of its client, whose znodes its lists may not show yet.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { readLine } from '../ownership/line-order.ts';
@@ -9,6 +11,8 @@ import { readLine } from '../ownership/line-order.ts';
 export interface LeaseWaiter {
   /** Its znode in the line of turns, once it has one. */
   readonly turnName: string | undefined;
+  /** The number of leases that it waits for; 0 if it may not wait. */
+  readonly wanted: number;
   /** `room` leases would be free after one for each caller before it. */
   onRoom(room: number): void;
 }
@@ -20,6 +24,8 @@ const offersByClient = new WeakMap<CuratorFramework, Map<string, LeaseOffers>>()
 
 /** Exists while callers of one client acquire at one path. */
 export class LeaseOffers {
+  /** The number of leases that calls without a turn have begun to create. It only rises. */
+  tried = 0;
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #waiters = new Set<LeaseWaiter>();
@@ -45,6 +51,17 @@ export class LeaseOffers {
   exit(waiter: LeaseWaiter): void {
     this.#waiters.delete(waiter);
     if (this.#waiters.size === 0) offersByClient.get(this.#client)?.delete(this.#path);
+  }
+
+  /** How many leases the callers before this one wait for, without those whose turns are `listed`. */
+  wantedBefore(caller: LeaseWaiter, listed: readonly string[]): number {
+    const turns = new Set<string | undefined>(listed);
+    let wanted = 0;
+    for (const waiter of this.#waiters) {
+      if (waiter === caller) break;
+      if (!turns.has(waiter.turnName)) wanted += waiter.wanted;
+    }
+    return wanted;
   }
 
   /** Harmless if it fails: every waiter still gets its turn. @param turnName the znode whose turn it is */

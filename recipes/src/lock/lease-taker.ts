@@ -1,6 +1,6 @@
 /**
- * One acquire of a semaphore: waits for its turn, creates its leases, and counts them. `semaphore.ts` has the layout
- * and the rules.
+ * One acquire of a semaphore: waits for its turn, creates its leases, and counts them. A call that may not wait looks
+ * for room instead of a turn. `semaphore.ts` has the layout and the rules.
  */
 import { CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import { BY_RECIPE, bookkeeping, onAbort } from 'zookeeper-client-ts/internal';
@@ -14,6 +14,7 @@ import { childrenOf } from '../requests/listing.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { AGAIN, done, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { type FairLock, standFor } from './fair-lock.ts';
+import { LeaseLook, toTurnData } from './lease-look.ts';
 import { LeaseOffers, type LeaseWaiter } from './lease-offers.ts';
 
 /** A limit that may change: a `SharedCount`, say. */
@@ -34,7 +35,7 @@ export interface LeaseTakerParts {
 export interface LeaseRequest {
   readonly quantity: number;
   readonly signal: AbortSignal;
-  /** Whether the call may wait for leases and its turn. It always waits for a server. */
+  /** Whether the call may wait for other callers. It always waits for a server. */
   readonly mayWait: boolean;
 }
 
@@ -64,7 +65,8 @@ export class LeaseTaker implements LeaseWaiter {
     this.#request = request;
     this.#leasesPath = joinPath(path, LEASES);
     this.#turnsPath = joinPath(path, 'locks');
-    this.#contender = new Contender(client, this.#turnsPath, { lineName: 'lock-', id: '', report });
+    const data = toTurnData(request.quantity, parts.data);
+    this.#contender = new Contender(client, this.#turnsPath, { lineName: 'lock-', id: '', data, report });
     this.#loop = new RecipeLoop(client, path);
     this.#watches = new OneShotWatches(client, this.#loop.wake);
     this.#notice = new WaitNotice(client, path);
@@ -75,9 +77,12 @@ export class LeaseTaker implements LeaseWaiter {
     const { client, limit, report } = this.#parts;
     const stopListening = limit.on('change', this.#loop.wake);
     const offers = LeaseOffers.enter(client, this.#turnsPath, this);
+    // With one lease, only one caller can win anyway. The turn then keeps the tokens rising beside a semaphore mutex.
+    const takesTurn = this.#request.mayWait || limit.getCount() <= 1;
+    const step = () => (takesTurn ? this.#step(offers) : this.#stepWithoutTurn(offers));
     let granted: Leases | undefined;
     try {
-      granted = await this.#loop.run(() => this.#step(offers), this.#request);
+      granted = await this.#loop.run(step, this.#request);
       return granted;
     } finally {
       stopListening();
@@ -111,6 +116,33 @@ export class LeaseTaker implements LeaseWaiter {
     if (granted === undefined) return AGAIN;
     offers.offer(this.#room, this.turnName ?? '');
     return this.#finish(granted);
+  }
+
+  /** See `lease-look.ts`. */
+  async #stepWithoutTurn(offers: LeaseOffers): Promise<Next<Leases | undefined>> {
+    const { client, limit } = this.#parts;
+    const { quantity, signal } = this.#request;
+    // They are left from a step that an outage has ended.
+    if (this.#leases.length > 0) return this.#startOver();
+    const triedBefore = offers.tried;
+    const look = await LeaseLook.take({ client, turnsPath: this.#turnsPath, leasesPath: this.#leasesPath, signal });
+    this.#note(look.leases);
+    // The lists lack the leases that this client has asked for since. So a burst of calls creates no more than fit.
+    const hasRoomBeside = (wanted: number) => wanted + offers.tried - triedBefore + quantity <= this.#room;
+    if (!hasRoomBeside(look.turns.length)) return done(undefined);
+    const wanted = offers.wantedBefore(this, look.turns) + (await look.countWanted());
+    if (!hasRoomBeside(wanted)) return done(undefined);
+    offers.tried += quantity;
+    await this.#makeLeases();
+    const fits = async (lease: OwnedZnode | undefined, following: number) =>
+      lease !== undefined && (await look.totalWith(lease, this.#listed)) + following + wanted <= limit.getCount();
+    const byAge = this.#leases.toSorted((a, b) => Number(a.token - b.token));
+    if (this.#room < wanted && !(await fits(byAge.at(-1), 0))) {
+      // Another call's leases stand between ours. If both gave up, neither would get the room that is there.
+      return quantity > 1 && (await fits(byAge[0], quantity - 1)) ? AGAIN : done(undefined);
+    }
+    const granted = this.#grant();
+    return granted === undefined ? AGAIN : done(granted);
   }
 
   /** Passes the turn on. Starts again if the leases were lost meanwhile. */
@@ -165,6 +197,10 @@ export class LeaseTaker implements LeaseWaiter {
 
   get turnName(): string | undefined {
     return this.#contender.znode?.name;
+  }
+
+  get wanted(): number {
+    return this.#request.mayWait ? this.#request.quantity : 0;
   }
 
   onRoom(room: number): void {

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { ConnectionLossError, InvalidArgumentError, NoAuthError } from 'zookeeper-client-ts';
-import { EventSource } from 'zookeeper-client-ts/internal';
+import { EventSource, sequenceSuffix } from 'zookeeper-client-ts/internal';
 import { toSessionId } from 'zookeeper-protocol-ts';
 import { AcquireTimeoutError } from '../call/acquire-timeout.ts';
 import { afterMicrotasks, type FakeClient, FakeServers, settle } from '../fake-client.fixture.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
 import type { Held } from './lock.ts';
+import { InterProcessMultiLock } from './multi-lock.ts';
 import { InterProcessSemaphoreV2, type SharedCountReader } from './semaphore.ts';
 
 const PATH = '/limits/workers';
@@ -200,6 +201,162 @@ describe('InterProcessSemaphoreV2', () => {
     expect((await semaphore.acquire({ timeoutMs: 0 })).isHeld()).toBe(true);
   });
 
+  describe('calls that may not wait', () => {
+    const OTHER = toSessionId(99n);
+    const countGranted = async (calls: Promise<unknown>[]) =>
+      (await Promise.allSettled(calls)).filter((call) => call.status === 'fulfilled' && call.value).length;
+    const writesOf = ({ requests }: FakeClient) => requests.filter((each) => /^(create|delete)/.test(each));
+    /** Runs `meanwhile` once, just before the client's next request of that kind. */
+    const before = (client: FakeClient, awaited: string, meanwhile: () => void) => {
+      client.onRequest = (operation) => {
+        if (operation !== awaited) return;
+        client.onRequest = () => undefined;
+        meanwhile();
+      };
+    };
+
+    it.each([
+      [4, 1, 4],
+      [4, 4, 4],
+      [12, 1, 8],
+      [12, 3, 8],
+      [12, 12, 8],
+    ])('%d at once from %d clients get %d of 8 leases', async (calls, clients, granted) => {
+      const servers = new FakeServers();
+      const all = Array.from({ length: clients }, () => newSemaphore(servers, 8).semaphore);
+      const trying = all.flatMap((each) => Array.from({ length: calls / clients }, () => each.tryAcquire()));
+      expect(await countGranted(trying)).toBe(granted);
+      expect([leasesOf(servers).length, lineOf(servers)]).toEqual([granted, []]);
+    });
+
+    it('share the leases in each of their forms, and with calls that wait', async () => {
+      const servers = new FakeServers();
+      const next = () => newSemaphore(servers, 8).semaphore;
+      const now = { timeoutMs: 0 };
+      const multi = new InterProcessMultiLock(servers.newClient().start().framework, [next()]);
+      const calls = [next().acquire(now), next().acquireMany(3, now), next().using(() => true, now)];
+      expect(await countGranted([next().acquire(), ...calls, multi.tryAcquire()])).toBe(5);
+    });
+
+    it('of one client are served in order, and create no more leases than fit', async () => {
+      const { client, semaphore } = newSemaphore();
+      const leases = await Promise.all(Array.from({ length: 5 }, () => semaphore.tryAcquire()));
+      expect(leases.map(Boolean)).toEqual([true, true, false, false, false]);
+      expect(writesOf(client)).toHaveLength(2);
+    });
+
+    it('write nothing to a full semaphore', async () => {
+      const { servers, client, semaphore } = newSemaphore();
+      await newSemaphore(servers).semaphore.acquireMany(2);
+      expect(await semaphore.tryAcquire()).toBeUndefined();
+      expect(client.requests).toEqual([`getChildren ${PATH}/locks`, `getChildren ${PATH}/leases`]);
+    });
+
+    it('leave a lease for a frozen caller, and take the others', async () => {
+      const servers = new FakeServers();
+      servers.createSequential(`${PATH}/locks/lock-`, '10.0.0.7', OTHER);
+      const calls = Array.from({ length: 5 }, () => newSemaphore(servers, 3).semaphore.tryAcquire());
+      expect(await countGranted(calls)).toBe(2);
+    });
+
+    it('leave all the leases that a waiter asks for, also before its turn', async () => {
+      const servers = new FakeServers();
+      const next = () => newSemaphore(servers, 8).semaphore;
+      const frozen = servers.createSequential(`${PATH}/locks/lock-`, '', OTHER);
+      const five = follow(next().acquireMany(5));
+      await settle();
+      expect(await countGranted(Array.from({ length: 8 }, () => next().tryAcquire()))).toBe(2);
+      servers.delete(frozen.path);
+      await settle();
+      expect(five.held?.isHeld()).toBe(true);
+    });
+
+    it('do not overtake an earlier call of their client that has no znode yet', async () => {
+      const { semaphore } = newSemaphore();
+      const both = follow(semaphore.acquireMany(2));
+      expect(await semaphore.tryAcquire()).toBeUndefined();
+      await settle();
+      expect(both.held?.isHeld()).toBe(true);
+    });
+
+    it('try again if the leases of another call have come between their own', async () => {
+      const { servers, client, semaphore } = newSemaphore();
+      let creates = 0;
+      client.onRequest = (operation) => {
+        if (operation !== 'create' || ++creates !== 2) return;
+        const { path } = servers.createSequential(`${PATH}/leases/lease-`, '', OTHER);
+        before(client, 'delete', () => servers.delete(path));
+      };
+      expect((await semaphore.acquireMany(2, { timeoutMs: 0 })).isHeld()).toBe(true);
+      expect(leasesOf(servers)).toHaveLength(2);
+    });
+
+    it('obey a limit that falls after their look', async () => {
+      const limit = new Limit(3);
+      const { servers, client, semaphore } = newSemaphore(new FakeServers(), limit);
+      await semaphore.acquireMany(2);
+      before(client, 'create', () => limit.set(2));
+      expect(await semaphore.tryAcquire()).toBeUndefined();
+      expect(leasesOf(servers)).toHaveLength(2);
+    });
+
+    it('do not count the leases that are newer than their own', async () => {
+      const { servers, client, semaphore } = newSemaphore();
+      const crowd = () => [1, 2].map(() => servers.createSequential(`${PATH}/leases/lease-`, '', OTHER));
+      before(client, 'create', () => before(client, 'getChildren', crowd));
+      expect((await semaphore.tryAcquire())?.isHeld()).toBe(true);
+    });
+
+    it('count a lease that is so old that its number seems to be a newer one', async () => {
+      const { servers, client, semaphore } = newSemaphore();
+      servers.create(`${PATH}/leases/lease-${sequenceSuffix(2 ** 31 - 2)}`, '', OTHER);
+      before(client, 'create', () => servers.createSequential(`${PATH}/leases/lease-`, '', OTHER));
+      expect(await semaphore.tryAcquire()).toBeUndefined();
+    });
+
+    it('count an older lease whose number comes from a counter that has stopped', async () => {
+      const { servers, client, semaphore } = newSemaphore();
+      const late = [2 ** 31 - 1, -(2 ** 31)].map((number) => `${PATH}/leases/_c_${'0'.repeat(32)}-lease-${number}`);
+      before(client, 'create', () => late.map((path) => servers.create(path, '', OTHER)));
+      expect(await semaphore.tryAcquire()).toBeUndefined();
+    });
+
+    it('do not count their own lease after an outage', async () => {
+      const { servers, client, semaphore } = newSemaphore();
+      await semaphore.acquire();
+      before(client, 'create', () =>
+        before(client, 'getChildren', () => {
+          throw new ConnectionLossError('gone');
+        }),
+      );
+      const trying = semaphore.tryAcquire();
+      await settle();
+      await client.clock.advance(1_000);
+      expect([(await trying)?.isHeld(), leasesOf(servers).length]).toEqual([true, 2]);
+    });
+
+    it('do not hand out a lease of a session that is lost meanwhile', async () => {
+      const { servers, client, semaphore } = newSemaphore();
+      before(client, 'create', () => before(client, 'getChildren', () => client.lose()));
+      expect((await semaphore.tryAcquire())?.sessionId).toBe(client.sessionId);
+      expect(leasesOf(servers)).toHaveLength(1);
+    });
+
+    it.each(Array.from({ length: 20 }, (_, index) => 3 * index))(
+      'leave nothing behind if they are cancelled after %d steps',
+      async (steps) => {
+        const { servers, semaphore } = newSemaphore();
+        const stop = new AbortController();
+        const outcome = follow(semaphore.acquireMany(2, { signal: stop.signal, timeoutMs: 0 }));
+        await afterMicrotasks(steps, () => stop.abort('enough'));
+        await settle();
+        if (outcome.held === undefined) expect(outcome.error).toBe('enough');
+        await outcome.held?.release();
+        expect(servers.znodes.size).toBe(0);
+      },
+    );
+  });
+
   it('a limit that rises lets in who waits; one that falls takes nothing away (CURATOR-75)', async () => {
     const limit = new Limit(1);
     const { semaphore } = newSemaphore(new FakeServers(), limit);
@@ -313,7 +470,8 @@ describe('InterProcessSemaphoreV2', () => {
   it.each(['acquire', 'tryAcquire'] as const)(
     'a lease that is lost while it leaves the line is not handed out by %s',
     async (method) => {
-      const { servers, client, semaphore } = newSemaphore();
+      // With a higher limit, `tryAcquire` joins no line.
+      const { servers, client, semaphore } = newSemaphore(new FakeServers(), method === 'acquire' ? 2 : 1);
       client.onAnswer = (operation, path) => {
         if (operation !== 'delete' || !path.includes('/locks/')) return;
         client.onAnswer = () => undefined;

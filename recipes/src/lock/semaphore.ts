@@ -8,8 +8,10 @@
  * The limit is stored nowhere: all processes must be given the same one, or follow the same shared count.
  *
  * What must always hold:
- * - A lease is granted only after a list shows it and the total fits the limit. Each caller creates its leases before
- *   it counts, so two callers cannot both take the last one.
+ * - A lease is granted only after a list shows it, and the total fits the limit: in that list, or for a call without a
+ *   turn, when the lease was created. Each caller creates its leases before it counts, so the newest holder has counted
+ *   all others.
+ * - A call that may not wait takes no turn, unless the limit is 1. It takes only room that no waiter has asked for.
  * - Only the first waiter watches the leases, so a release wakes one caller. A small request overtakes a large one only
  *   while there is room for all known waiters. An acquire takes all its leases in one turn, because waiting with some
  *   of them could deadlock. A caller that loses its turn deletes its leases before it waits again.
@@ -147,7 +149,10 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
     return new OwnershipGroup(this.path, await this.#acquire(quantity, options), this.#calls);
   }
 
-  /** Resolves to undefined if no lease is free or another caller is taking one. See {@link InterProcessLock.tryAcquire}. */
+  /**
+   * Resolves to undefined if no lease is free beside those that other callers wait for or are taking. Calls that come
+   * together share the free leases. See {@link InterProcessLock.tryAcquire}.
+   */
   async tryAcquire(options: AcquireOptions = {}): Promise<Ownership | undefined> {
     checkAcquireOptions('tryAcquire', options);
     return (await tryForLock(options, (limit) => this.#take({ quantity: 1, mayWait: false }, limit)))?.[0];

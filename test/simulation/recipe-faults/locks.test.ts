@@ -169,6 +169,43 @@ async function runSemaphoreCallers(life: Life): Promise<Marks> {
   return run.marks;
 }
 
+/** Programs that shed load with many calls at the same time, beside some calls that wait. */
+async function runSemaphoreTriers(life: Life): Promise<Marks> {
+  const limit = 5;
+  const run = new RecipeWorld({ ...life, actors: ACTORS });
+  // After an election, the check sees many creates at once. So it misses the moment at which the total has fitted.
+  const due = (names: readonly string[]) => inLine(names).slice(0, limit);
+  const holdings = new Holdings(run, { folder: '/tried/leases', due, isExclusive: () => false, limit });
+  const tryFor = async (actor: Actor, semaphore: InterProcessSemaphoreV2): Promise<void> => {
+    const quantity = actor.chance(0.2) ? 2 : 1;
+    const atOnce = {
+      acquire: ({ signal }: AcquireOptions) => semaphore.acquireMany(quantity, { signal, timeoutMs: 0 }),
+    };
+    // It calls again too rarely for the check of progress. `runTryingCrowd` has that.
+    const leases = await acquired(run, actor, atOnce, undefined);
+    if (leases === undefined) return;
+    const all = leases.parts.map((lease) => holdings.granted(actor, lease));
+    for (const { signal } of leases.parts) asking(run, actor, holdings.claimOf()).granted(signal);
+    run.mark(holdings.openCount === limit ? 'got the last lease at once' : 'got a lease at once');
+    for (const holding of all) await workWith(actor, holdings, holding);
+    await Promise.all(all.map((holding) => released(holdings, holding)));
+  };
+  await run.play(async (actor) => {
+    const semaphore = new InterProcessSemaphoreV2(actor.client, '/tried', limit);
+    while (run.isWorking) {
+      await inEachCall(CALLERS, () =>
+        actor.chance(0.1) ? takeTurn(run, actor, holdings, semaphore) : tryFor(actor, semaphore),
+      );
+      // All programs begin their next calls at about the same moment.
+      const untilNextMs = 500 - (run.world.nowMs % 500);
+      await actor.pause([untilNextMs, untilNextMs + 2]);
+    }
+  });
+  await holdings.checkOrphans('/tried/locks');
+  await run.close();
+  return run.marks;
+}
+
 async function acquiredMany(
   run: RecipeWorld,
   actor: Actor,
@@ -333,6 +370,11 @@ describe('in every seed', seeded(), () => {
 
   it('a semaphore keeps its limit also when programs make many calls at the same time', async () => {
     await runLives({ name: 'a semaphore with callers', file, covers: LOCK_MARKS, run: runSemaphoreCallers });
+  });
+
+  it('a semaphore keeps its limit when many calls that may not wait come together', async () => {
+    const covers = [...LOCK_MARKS, 'got a lease at once', 'got the last lease at once'];
+    await runLives({ name: 'a semaphore keeps its limit when', file, covers, run: runSemaphoreTriers });
   });
 
   it('a semaphore mutex is held by one alone', async () => {

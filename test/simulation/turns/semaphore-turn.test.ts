@@ -21,3 +21,25 @@ it('a semaphore waits for a new turn if its lease is created in a later session'
   const lease = await taker.run(() => leasing);
   expect(lease.token).toBeGreaterThan(other.client.zookeeper.lastZxid);
 });
+
+it.each([1, 3, 12])('twelve calls of tryAcquire at once from %d clients get all eight leases', async (clients) => {
+  const stage = await new Stage().start();
+  const callers: Awaited<ReturnType<Stage['connect']>>[] = [];
+  while (callers.length < clients) callers.push(await stage.connect());
+  // The first round has to make the folders.
+  for (let round = 0; round < 3; round++) {
+    const granted: (() => Promise<void>)[] = [];
+    let refused = 0;
+    for (const { process, client, run } of callers) {
+      const call = async () => {
+        const lease = await new InterProcessSemaphoreV2(client, '/limit', 8).tryAcquire();
+        if (lease === undefined) refused++;
+        else granted.push(() => run(() => lease.release()));
+      };
+      for (let calls = 0; calls < 12 / clients; calls++) void process.act(call);
+    }
+    await stage.world.runFor(500);
+    expect([granted.length, refused]).toEqual([8, 4]);
+    for (const release of granted) await release();
+  }
+});
