@@ -185,6 +185,13 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       type Handler = Parameters<recipes.JobQueue<Job, string>['work']>[0];
       const trimmed = (handler: Handler): Handler => async (job) => (await handler(job)).trim();
       new recipes.JobQueue<Job, string>(client, '/a').work(trimmed(() => ''));`,
+    'stands in for work, and leaves its parameters to the compiler': `
+      const queue = new recipes.JobQueue<Job, string>(client, '/a');
+      let captured: Parameters<typeof queue.work>[0];
+      const fake: Pick<typeof queue, 'work'> = { work: (handler) => ((captured = handler), undefined as never) };
+      const work = queue.work.bind(queue);
+      queue.work = (handler, options) => work(async (job) => (await handler(job)).trim(), options);
+      queue.work = function (...args) { console.log(this.path); return work(...args); };`,
     'leaves the types within a handler to the compiler': `
       declare function load<T extends { state: string }>(id: number): Promise<T>;
       const queue = new recipes.JobQueue<Job, { state: 'sent' | 'refused' }>(client, '/a');
