@@ -30,7 +30,7 @@ export class ConnectionLog {
   #server: string | undefined;
   #hasConnected = false;
   #loss: LogEntry = { line: 'LOST' };
-  /** Set once, at the first failure of a client without a logger that has never been connected. */
+  /** Runs from the first failure of a client without a logger, until it connects or says that it has not. */
   #unreachedTimer: Timer | undefined;
 
   constructor(logger: Logger | undefined, clock: Clock, present: () => Present) {
@@ -65,7 +65,7 @@ export class ConnectionLog {
   }
 
   close(): void {
-    this.#unreachedTimer?.cancel();
+    this.#stopTimer();
     this.#losses?.print();
     this.#losses = undefined;
   }
@@ -79,10 +79,12 @@ export class ConnectionLog {
           this.#unreachedTimer ??= startOwnTimer(this.#clock, UNREACHED_MS, () => this.#writeUnreached());
         return this.write('warn', { line: `SUSPENDED${toReasons(handle.connectFailures)}`, state });
       case 'LOST':
+        // A short session is lost before the timer, and the program may exit then.
+        this.#writeUnreached();
         return this.write('warn', { ...this.#loss, state });
       default:
         this.#hasConnected = true;
-        this.#unreachedTimer?.cancel();
+        this.#stopTimer();
         return this.write('info', {
           line: `${state}: ${handle.server ?? handle.connectString}, session ${toHex(handle.sessionId)}`,
           state,
@@ -92,11 +94,18 @@ export class ConnectionLog {
 
   /** Recipes wait for a connection without a limit, so nothing else would show a wrong address. */
   #writeUnreached(): void {
+    if (this.#unreachedTimer === undefined) return;
+    this.#stopTimer();
     const { handle, state } = this.#present();
     // A circuit breaker may hold CONNECTED back. Refused credentials are reported as an error.
     if (handle === undefined || isConnectedState(state) || handle.state === 'AUTH_FAILED') return;
     const line = `no session could be opened yet${toReasons(handle.connectFailures)}; the client keeps trying`;
     log(debugLogger('zookeeper:framework', 'warn'), 'warn', line);
+  }
+
+  #stopTimer(): void {
+    this.#unreachedTimer?.cancel();
+    this.#unreachedTimer = undefined;
   }
 }
 

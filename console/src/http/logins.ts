@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { connect, hasCode, type SaslCredentials, systemPorts } from 'zookeeper-client-ts';
+import { debugLogger } from 'zookeeper-client-ts/internal';
 import type { Scheme } from '../api.ts';
 import type { EnsembleOptions, Identity } from '../ensemble/link.ts';
 import type { Fields } from '../fields.ts';
@@ -128,6 +129,8 @@ export class Logins {
           signal,
           ensembleTracker: false,
           canBeReadOnly: true,
+          // The visitor is told of an outage, and this client does not keep trying.
+          logger: debugLogger('zookeeper:framework', []),
         });
         await client.close();
       }),

@@ -53,12 +53,35 @@ it('a client says that the servers have ended its session, and what it held', as
   expect(lines.at(-1)).toMatch(/^zookeeper:framework lost the session.*: session 0x\w+ has ended on the servers$/);
 });
 
-it('a callback that blocks the event loop for longer than its session has lost its lock', async () => {
+it('a client with a short session has named the address when it is LOST', async () => {
   const lines = noteLines();
   await using server = await TestingServer.start();
-  const client = await connect(server.connectString, { sessionTimeoutMs: 1_000 });
-  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, client.zookeeper.sessionTimeoutMs);
-  await lockManager(client, '/locks').request('import', block);
-  await client.close();
-  expect(lines).toEqual([expect.stringMatching(/lost .*the lock \/locks\/import: .*timeout/)]);
+  await server.stop();
+  await using client = CuratorFramework.builder({ sessionTimeoutMs: 200 }).connectString(server.connectString).build();
+  await client.start().waitForState('LOST');
+  expect(lines).toEqual([expect.stringMatching(/no session could be opened.*ECONNREFUSED/)]);
 });
+
+it.each([
+  [
+    'releases',
+    (client, block) => lockManager(client, '/locks').request('import', block),
+    /lost .*the lock \/locks\/import: /,
+  ],
+  [
+    'only closes',
+    (client, block) => new InterProcessMutex(client, '/import').acquire().then(block),
+    /lost the session: /,
+  ],
+])(
+  'a holder that blocks the event loop for longer than its session, and then %s, prints its loss',
+  async (_, hold, line) => {
+    const lines = noteLines();
+    await using server = await TestingServer.start();
+    const client = await connect(server.connectString, { sessionTimeoutMs: 1_000 });
+    const { sessionTimeoutMs } = client.zookeeper;
+    await hold(client, () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, sessionTimeoutMs));
+    await client.close();
+    expect(lines).toEqual([expect.stringMatching(line)]);
+  },
+);

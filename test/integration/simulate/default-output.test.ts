@@ -145,6 +145,37 @@ describe('a loss', () => {
     expect(await linesOf((client) => new LeaderLatch(client, '/r').start(), twice)).toEqual([line, line]);
   });
 
+  describe.each([
+    [
+      'job',
+      'the job 17 of /r',
+      (client, work) => new JobQueue(client, '/r').work(work),
+      (client) => new JobQueue(client, '/r').add('a', { id: '17' }),
+    ],
+    [
+      'message',
+      'the message queue-0000000000 of /r',
+      (client, work) => queueOf(client).onMessage(work),
+      (client) => queueOf(client).put('a'),
+    ],
+  ])('of a %s that ignores its signal', (_kind, named, consume, produce) => {
+    const standard = { connectionStateErrorPolicy: 'standard' };
+    const workFor = (ms) => async (client) => {
+      await produce(client);
+      consume(client, () => sleep(ms));
+    };
+
+    it('is none if it outlasts the outage', async () => {
+      const outlast = (a) => a.cutOff(11_000).then(() => sleep(20_000));
+      expect(await linesOf(workFor(30_000), outlast, standard)).toEqual([]);
+    });
+
+    it('is printed when its session ends', async () => {
+      const lines = await linesOf(workFor(100_000), (a) => a.cutOff(30_000), standard);
+      expect(withoutOver(lines)).toEqual([`lost the session and ${named}: OVER`]);
+    });
+  });
+
   it('of an idle session has a line', async () => {
     const lines = await linesOf(Boolean, (a) => a.freeze(30_000));
     expect(withoutOver(lines)).toEqual(['lost the session: OVER']);
