@@ -235,10 +235,6 @@ export class FakeClient {
 
   async sync(): Promise<void> {}
 
-  async decompress(_path: string, data: Buffer): Promise<Buffer> {
-    return data;
-  }
-
   async whenClosed(): Promise<void> {}
 
   async removeWatches(path: string, { watcher }: { watcher?: Watcher } = {}): Promise<void> {

@@ -35,7 +35,7 @@ const jobs = new JobQueue<string, number>(client, '/e');
 import { fromEvent, map, of } from 'rxjs';
 jobs.work(({ data }) => of(data.length));
 jobs.work(async ({ data }) => (data === '' ? 0 : of(data).pipe(map(({ length }) => length))));
-new JobQueue<string, { state: 'sent' | 'refused' }>(client, '/h').work(() => of(1).pipe(map(() => ({ state: 'sent' }))));
+new JobQueue<string, { state: 'sent' | 'refused' }>(client, '/h').work(() => of(1).pipe(map(() => ({ state: 'sent' as const }))));
 // @ts-expect-error
 jobs.work(({ data }) => of(data));
 // @ts-expect-error

@@ -190,8 +190,11 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       let captured: Parameters<typeof queue.work>[0];
       const fake: Pick<typeof queue, 'work'> = { work: (handler) => ((captured = handler), undefined as never) };
       const work = queue.work.bind(queue);
-      queue.work = (handler, options) => work(async (job) => (await handler(job)).trim(), options);
+      queue.work = (handler, options) => work(async (job) => (await handler(job)).split('').filter((each) => each).join(), options);
       queue.work = function (...args) { console.log(this.path); return work(...args); };`,
+    'works on queues of several types in one loop': `
+      for (const queue of [new recipes.JobQueue<Job, void>(client, '/a'), new recipes.JobQueue<string, void>(client, '/b')])
+        queue.work(async ({ data }) => console.log(data));`,
     'leaves the types within a handler to the compiler': `
       declare function load<T extends { state: string }>(id: number): Promise<T>;
       const queue = new recipes.JobQueue<Job, { state: 'sent' | 'refused' }>(client, '/a');

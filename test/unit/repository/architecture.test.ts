@@ -431,7 +431,6 @@ describe('the sources', () => {
       'client/src/zookeeper/zookeeper.ts',
       'nestjs/src/decorators.ts',
       'recipes/src/election/leader-selector.ts',
-      'recipes/src/jobs/job-queue.ts',
       'recipes/src/queue/consumer/error-modes.ts',
       'recipes/src/telemetry/prom-client.ts',
       'server/src/node/http/http-handler.ts',

@@ -19,14 +19,26 @@ export type JobHandler<T, Result> = (job: ResumableJob<T>) => Result | PromiseLi
  * `job.signal` unsubscribes, and the job is then not done.
  * @inline
  */
-export type ObservableJobHandler<T, Result> = (
+export type ObservableJobHandler<T, Result, Returned> = (
   job: ResumableJob<T>,
-) => Result | ObservableOf<Result> | PromiseLike<Result | ObservableOf<Result>>;
+) => Result | PromiseLike<Result> | (Returned & IfFits<Returned, Result>);
+
+/**
+ * Accepts an Observable of results, also behind a promise. Where nothing has inferred `Returned`, the compiler takes this
+ * for `never`. So a program's stand-in or wrapper for `work` sees a plain `JobHandler`, and compiles as it always has.
+ * @inline
+ */
+type IfFits<Returned, Result> = unknown extends Returned
+  ? never
+  : [Awaited<Returned>] extends [Result | ObservableOf<Result>]
+    ? // biome-ignore lint/suspicious/noExplicitAny: the compiler leaves only such a branch out of a type that it can't resolve yet
+      any
+    : never;
 
 /** Resolves when the call is over, or when its job was taken away. Never rejects. */
 export function workOn<T, Result>(
   running: RunningJob<T, Result>,
-  handler: ObservableJobHandler<T, Result>,
+  handler: (job: ResumableJob<T>) => unknown,
   report: (error: unknown, id: string, attempt: number) => void,
   workerSignal: AbortSignal | undefined,
 ): Promise<Handled | undefined> {
@@ -42,7 +54,7 @@ export function workOn<T, Result>(
     running.hasHeardInterruption ? running.release() : running.complete(result).catch(fail);
   return new Promise((resolve) => {
     running.onTakenAway = () => resolve(undefined);
-    // By the handler's type, both its result and the values of its Observable are a `Result`.
+    // By the type of `work`, both its result and the values of its Observable are a `Result`.
     const work = () => runWork(() => handler(job), running) as Promise<Result>;
     const call = () => callHandler(running.client.clock, work, () => running);
     (span === undefined ? call() : span.run(call)).then(
