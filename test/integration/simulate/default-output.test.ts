@@ -170,6 +170,16 @@ describe('a loss', () => {
       expect(await linesOf(workFor(30_000), outlast, standard)).toEqual([]);
     });
 
+    it('is none if a shutdown gives it back after the outage', async () => {
+      const stopLater = (a) =>
+        a
+          .cutOff(11_000)
+          .then(() => sleep(10_000))
+          .then(() => a.sigterm(60_000));
+      const lines = await linesOf(workFor(100_000), stopLater, standard);
+      expect(lines.filter((line) => line.startsWith('lost'))).toEqual([]);
+    });
+
     it('is printed when its session ends', async () => {
       const lines = await linesOf(workFor(100_000), (a) => a.cutOff(30_000), standard);
       expect(withoutOver(lines)).toEqual([`lost the session and ${named}: OVER`]);
