@@ -1,10 +1,10 @@
 /**
- * How a call that may not wait finds room in a semaphore. It takes no turn, because calls that come together would
- * refuse each other there. It looks, creates its leases if there seems to be room, and then counts the older ones.
+ * How a call for one lease that may not wait finds room in a semaphore. It takes no turn, because calls that come together would
+ * refuse each other there. It looks, creates its lease if there seems to be room, and then counts the older ones.
  *
  * What must always hold:
  * - A look grants nothing. It keeps calls from creating leases that can't be granted, which would hold up the waiters.
- * - The call leaves room for all that the waiters ask for. A waiter that is just taking its leases may count twice.
+ * - The call leaves a lease for each waiter. The first waiter has created all of its own, and so counts once more.
  * - No lease is missed that existed when ours was created. Two counts see to that, and the higher one decides. The
  *   folder's counter misses some if it has stopped or started anew. A later list misses those that have gone, and one
  *   that is so old that its number seems to be newer than ours.
@@ -15,26 +15,18 @@ import { isBefore, lineUp, sequenceIn } from '../ownership/contender-names.ts';
 import { hasLateNumber } from '../ownership/line-order.ts';
 import type { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Children, childrenOf, listWithStat } from '../requests/listing.ts';
-import { readContender } from './lock-wait.ts';
-
-/** The data of a waiter's turn, if it asks for several leases. Any other turn asks for one, as each of Curator's does. */
-export const toTurnData = (quantity: number, holder: Uint8Array | string = ''): string | undefined =>
-  quantity > 1 ? `${quantity} leases for ${Buffer.from(holder)}` : undefined;
-
-const quantityIn = (turnData: string): number => Number(/^([0-9]+) leases for /.exec(turnData)?.[1] ?? 1);
 
 interface LookParts {
   readonly client: CuratorFramework;
   readonly turnsPath: string;
   readonly leasesPath: string;
-  readonly signal: AbortSignal;
 }
 
-/** A semaphore's znodes before a call has created its leases. */
-export class LeaseLook {
+/** A semaphore's znodes before a call has created its lease. */
+class LeaseLook {
   readonly turns: readonly string[];
-  /** All children of the leases' folder. */
-  readonly leases: readonly string[];
+  /** The number of leases. */
+  readonly count: number;
   readonly #parts: LookParts;
   /** Twice the number that the next lease would have got. */
   readonly #twiceNext: number;
@@ -42,13 +34,13 @@ export class LeaseLook {
   private constructor(parts: LookParts, turns: readonly string[], { children, stat }: Children) {
     this.#parts = parts;
     this.turns = turns;
-    this.leases = children;
+    this.count = lineUp(children, 'lease-').names.length;
     this.#twiceNext = counterAfter(stat?.cversion ?? 0, stat?.numChildren ?? 0);
   }
 
   /** One round trip, and no write. */
-  static async take(parts: LookParts): Promise<LeaseLook> {
-    const { client, turnsPath, leasesPath, signal } = parts;
+  static async take(parts: LookParts, signal: AbortSignal): Promise<LeaseLook> {
+    const { client, turnsPath, leasesPath } = parts;
     // A znode that this client has given up, and is still deleting, would pass for another caller's.
     const cleanUp = client[CLEAN_UP];
     if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
@@ -62,24 +54,17 @@ export class LeaseLook {
     return new LeaseLook(parts, lineUp(turns, 'lock-').names, leases);
   }
 
-  /** How many leases the waiters ask for. One round trip, if there are any. */
-  async countWanted(): Promise<number> {
-    const { client, turnsPath, signal } = this.#parts;
-    const reading = Promise.all(this.turns.map((name) => readContender(client, turnsPath, name)));
-    return (await unlessAborted(reading, signal)).reduce((sum, turn) => sum + (turn ? quantityIn(turn.data) : 0), 0);
-  }
-
   /** The most leases that there can have been when one of ours was created, with that one. @param listed a later list */
-  async totalWith(lease: OwnedZnode, listed: readonly string[]): Promise<number> {
+  async totalWith(lease: OwnedZnode, listed: readonly string[], signal: AbortSignal): Promise<number> {
     const sequence = sequenceIn(lease.name) ?? 0;
     const createdBetween = compareCounters(counterAfter(sequence, sequence), this.#twiceNext) / 2;
-    const byCounter = lineUp(this.leases, 'lease-').names.length + createdBetween + 1;
-    return Math.max(byCounter, await this.#placeOf(lease, listed));
+    const byCounter = this.count + createdBetween + 1;
+    return Math.max(byCounter, await this.#placeOf(lease, listed, signal));
   }
 
   /** Its place among the listed leases by age, from 1 on. */
-  async #placeOf(lease: OwnedZnode, listed: readonly string[]): Promise<number> {
-    const { client, leasesPath, signal } = this.#parts;
+  async #placeOf(lease: OwnedZnode, listed: readonly string[], signal: AbortSignal): Promise<number> {
+    const { client, leasesPath } = this.#parts;
     const isNewer = async (name: string): Promise<boolean> => {
       if (name === lease.name) return false;
       if (!hasLateNumber(name) && !hasLateNumber(lease.name)) return isBefore(lease.name, name);
@@ -87,5 +72,60 @@ export class LeaseLook {
       return stat === undefined || stat.czxid > lease.token;
     };
     return (await Promise.all(listed.map(isNewer))).filter((isSo) => !isSo).length;
+  }
+}
+
+/** A look, and how many leases the client's calls had asked for when it was sent. */
+interface Looked {
+  readonly look: LeaseLook;
+  readonly triedBefore: number;
+}
+
+/**
+ * The looks of one client. A lone call looks at once, so no later call overtakes it. While it does, the calls of one turn of
+ * the event loop share a look. Otherwise each of a burst would be sent the whole list.
+ */
+export class SharedLooks {
+  /** The number of leases that calls without a turn have begun to create. It only rises. */
+  tried = 0;
+  #isLooking = false;
+  /** The look that has not been sent yet. */
+  #next: { readonly looked: Promise<Looked>; readonly unwanted: AbortController; callers: number } | undefined;
+
+  async take(parts: LookParts, signal: AbortSignal): Promise<Looked> {
+    if (this.#isLooking || this.#next?.callers) return await this.#share(parts, signal);
+    this.#isLooking = true;
+    try {
+      return await this.#takeNow(parts, signal);
+    } finally {
+      this.#isLooking = false;
+    }
+  }
+
+  async #share(parts: LookParts, signal: AbortSignal): Promise<Looked> {
+    if (this.#next === undefined || this.#next.callers === 0) {
+      const unwanted = new AbortController();
+      this.#next = { looked: this.#takeSoon(parts, unwanted.signal), unwanted, callers: 0 };
+    }
+    const next = this.#next;
+    next.callers++;
+    try {
+      return await unlessAborted(next.looked, signal);
+    } catch (error) {
+      if (--next.callers === 0) next.unwanted.abort();
+      throw error;
+    }
+  }
+
+  async #takeSoon(parts: LookParts, signal: AbortSignal): Promise<Looked> {
+    await new Promise<void>((resolve) => parts.client.clock.soon(resolve));
+    signal.throwIfAborted();
+    this.#next = undefined;
+    return await this.#takeNow(parts, signal);
+  }
+
+  async #takeNow(parts: LookParts, signal: AbortSignal): Promise<Looked> {
+    const triedBefore = this.tried;
+    return { look: await LeaseLook.take(parts, signal), triedBefore };
   }
 }

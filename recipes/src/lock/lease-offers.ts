@@ -6,12 +6,13 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { readLine } from '../ownership/line-order.ts';
+import { SharedLooks } from './lease-look.ts';
 
 /** A caller that waits for its turn. */
 export interface LeaseWaiter {
   /** Its znode in the line of turns, once it has one. */
   readonly turnName: string | undefined;
-  /** The number of leases that it waits for; 0 if it may not wait. */
+  /** The number of leases that it asks for in its turn; 0 if it takes no turn. */
   readonly wanted: number;
   /** `room` leases would be free after one for each caller before it. */
   onRoom(room: number): void;
@@ -24,8 +25,7 @@ const offersByClient = new WeakMap<CuratorFramework, Map<string, LeaseOffers>>()
 
 /** Exists while callers of one client acquire at one path. */
 export class LeaseOffers {
-  /** The number of leases that calls without a turn have begun to create. It only rises. */
-  tried = 0;
+  readonly looks = new SharedLooks();
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #waiters = new Set<LeaseWaiter>();

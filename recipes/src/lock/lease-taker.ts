@@ -1,5 +1,5 @@
 /**
- * One acquire of a semaphore: waits for its turn, creates its leases, and counts them. A call that may not wait looks
+ * One acquire of a semaphore: waits for its turn, creates its leases, and counts them. A call for one lease that may not wait looks
  * for room instead of a turn. `semaphore.ts` has the layout and the rules.
  */
 import { CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
@@ -14,7 +14,6 @@ import { childrenOf } from '../requests/listing.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { AGAIN, done, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
 import { type FairLock, standFor } from './fair-lock.ts';
-import { LeaseLook, toTurnData } from './lease-look.ts';
 import { LeaseOffers, type LeaseWaiter } from './lease-offers.ts';
 
 /** A limit that may change: a `SharedCount`, say. */
@@ -43,6 +42,7 @@ type Leases = readonly Ownership[];
 
 /** The state of one acquire. */
 export class LeaseTaker implements LeaseWaiter {
+  readonly wanted: number;
   readonly #parts: LeaseTakerParts;
   readonly #request: LeaseRequest;
   readonly #leasesPath: string;
@@ -63,10 +63,13 @@ export class LeaseTaker implements LeaseWaiter {
     const { client, path, report } = parts;
     this.#parts = parts;
     this.#request = request;
+    // Without turns, calls for several leases could each get some, and all give up. With a limit of 1, only one caller can
+    // win anyway, and the turn keeps the tokens rising beside a semaphore mutex.
+    const takesTurn = request.mayWait || request.quantity > 1 || parts.limit.getCount() <= 1;
+    this.wanted = takesTurn ? request.quantity : 0;
     this.#leasesPath = joinPath(path, LEASES);
     this.#turnsPath = joinPath(path, 'locks');
-    const data = toTurnData(request.quantity, parts.data);
-    this.#contender = new Contender(client, this.#turnsPath, { lineName: 'lock-', id: '', data, report });
+    this.#contender = new Contender(client, this.#turnsPath, { lineName: 'lock-', id: '', report });
     this.#loop = new RecipeLoop(client, path);
     this.#watches = new OneShotWatches(client, this.#loop.wake);
     this.#notice = new WaitNotice(client, path);
@@ -77,9 +80,7 @@ export class LeaseTaker implements LeaseWaiter {
     const { client, limit, report } = this.#parts;
     const stopListening = limit.on('change', this.#loop.wake);
     const offers = LeaseOffers.enter(client, this.#turnsPath, this);
-    // With one lease, only one caller can win anyway. The turn then keeps the tokens rising beside a semaphore mutex.
-    const takesTurn = this.#request.mayWait || limit.getCount() <= 1;
-    const step = () => (takesTurn ? this.#step(offers) : this.#stepWithoutTurn(offers));
+    const step = () => (this.wanted > 0 ? this.#step(offers) : this.#stepWithoutTurn(offers));
     let granted: Leases | undefined;
     try {
       granted = await this.#loop.run(step, this.#request);
@@ -121,26 +122,23 @@ export class LeaseTaker implements LeaseWaiter {
   /** See `lease-look.ts`. */
   async #stepWithoutTurn(offers: LeaseOffers): Promise<Next<Leases | undefined>> {
     const { client, limit } = this.#parts;
-    const { quantity, signal } = this.#request;
-    // They are left from a step that an outage has ended.
+    const { signal } = this.#request;
+    const { looks } = offers;
+    // It is left from a step that an outage has ended.
     if (this.#leases.length > 0) return this.#startOver();
-    const triedBefore = offers.tried;
-    const look = await LeaseLook.take({ client, turnsPath: this.#turnsPath, leasesPath: this.#leasesPath, signal });
-    this.#note(look.leases);
+    const { look, triedBefore } = await looks.take(
+      { client, turnsPath: this.#turnsPath, leasesPath: this.#leasesPath },
+      signal,
+    );
     // The lists lack the leases that this client has asked for since. So a burst of calls creates no more than fit.
-    const hasRoomBeside = (wanted: number) => wanted + offers.tried - triedBefore + quantity <= this.#room;
-    if (!hasRoomBeside(look.turns.length)) return done(undefined);
-    const wanted = offers.wantedBefore(this, look.turns) + (await look.countWanted());
-    if (!hasRoomBeside(wanted)) return done(undefined);
-    offers.tried += quantity;
+    const room = limit.getCount() - look.count - (looks.tried - triedBefore) - look.turns.length;
+    const unlisted = room > 0 ? offers.wantedBefore(this, look.turns) : 0;
+    if (room <= unlisted) return done(undefined);
+    looks.tried++;
     await this.#makeLeases();
-    const fits = async (lease: OwnedZnode | undefined, following: number) =>
-      lease !== undefined && (await look.totalWith(lease, this.#listed)) + following + wanted <= limit.getCount();
-    const byAge = this.#leases.toSorted((a, b) => Number(a.token - b.token));
-    if (this.#room < wanted && !(await fits(byAge.at(-1), 0))) {
-      // Another call's leases stand between ours. If both gave up, neither would get the room that is there.
-      return quantity > 1 && (await fits(byAge[0], quantity - 1)) ? AGAIN : done(undefined);
-    }
+    const wanted = look.turns.length + unlisted;
+    for (const lease of this.#room < wanted ? this.#leases : [])
+      if ((await look.totalWith(lease, this.#listed, signal)) + wanted > limit.getCount()) return done(undefined);
     const granted = this.#grant();
     return granted === undefined ? AGAIN : done(granted);
   }
@@ -197,10 +195,6 @@ export class LeaseTaker implements LeaseWaiter {
 
   get turnName(): string | undefined {
     return this.#contender.znode?.name;
-  }
-
-  get wanted(): number {
-    return this.#request.mayWait ? this.#request.quantity : 0;
   }
 
   onRoom(room: number): void {

@@ -234,7 +234,7 @@ describe('InterProcessSemaphoreV2', () => {
       const next = () => newSemaphore(servers, 8).semaphore;
       const now = { timeoutMs: 0 };
       const multi = new InterProcessMultiLock(servers.newClient().start().framework, [next()]);
-      const calls = [next().acquire(now), next().acquireMany(3, now), next().using(() => true, now)];
+      const calls = [next().acquire(now), next().acquire(now), next().using(() => true, now)];
       expect(await countGranted([next().acquire(), ...calls, multi.tryAcquire()])).toBe(5);
     });
 
@@ -259,16 +259,32 @@ describe('InterProcessSemaphoreV2', () => {
       expect(await countGranted(calls)).toBe(2);
     });
 
-    it('leave all the leases that a waiter asks for, also before its turn', async () => {
+    it('leave all the leases that the first waiter asks for', async () => {
       const servers = new FakeServers();
       const next = () => newSemaphore(servers, 8).semaphore;
-      const frozen = servers.createSequential(`${PATH}/locks/lock-`, '', OTHER);
+      const four = await next().acquireMany(4);
       const five = follow(next().acquireMany(5));
       await settle();
-      expect(await countGranted(Array.from({ length: 8 }, () => next().tryAcquire()))).toBe(2);
-      servers.delete(frozen.path);
+      expect(await countGranted(Array.from({ length: 8 }, () => next().tryAcquire()))).toBe(0);
+      await four.release();
       await settle();
       expect(five.held?.isHeld()).toBe(true);
+    });
+
+    it('share their lists in a burst, also if one of them is cancelled', async () => {
+      const { servers, client, semaphore } = newSemaphore();
+      await newSemaphore(servers).semaphore.acquireMany(2);
+      const stop = new AbortController();
+      const first = semaphore.tryAcquire();
+      const cancelled = semaphore.tryAcquire({ signal: stop.signal }).catch((error) => error);
+      const others = Array.from({ length: 100 }, () => semaphore.tryAcquire());
+      await afterMicrotasks(10, () => stop.abort('enough'));
+      expect([await cancelled, new Set(await Promise.all([first, ...others]))]).toEqual([
+        'enough',
+        new Set([undefined]),
+      ]);
+      // Two lists for the first call, and two for all others.
+      expect(client.requests).toHaveLength(4);
     });
 
     it('do not overtake an earlier call of their client that has no znode yet', async () => {
@@ -277,18 +293,6 @@ describe('InterProcessSemaphoreV2', () => {
       expect(await semaphore.tryAcquire()).toBeUndefined();
       await settle();
       expect(both.held?.isHeld()).toBe(true);
-    });
-
-    it('try again if the leases of another call have come between their own', async () => {
-      const { servers, client, semaphore } = newSemaphore();
-      let creates = 0;
-      client.onRequest = (operation) => {
-        if (operation !== 'create' || ++creates !== 2) return;
-        const { path } = servers.createSequential(`${PATH}/leases/lease-`, '', OTHER);
-        before(client, 'delete', () => servers.delete(path));
-      };
-      expect((await semaphore.acquireMany(2, { timeoutMs: 0 })).isHeld()).toBe(true);
-      expect(leasesOf(servers)).toHaveLength(2);
     });
 
     it('obey a limit that falls after their look', async () => {
@@ -347,7 +351,7 @@ describe('InterProcessSemaphoreV2', () => {
       async (steps) => {
         const { servers, semaphore } = newSemaphore();
         const stop = new AbortController();
-        const outcome = follow(semaphore.acquireMany(2, { signal: stop.signal, timeoutMs: 0 }));
+        const outcome = follow(semaphore.acquire({ signal: stop.signal, timeoutMs: 0 }));
         await afterMicrotasks(steps, () => stop.abort('enough'));
         await settle();
         if (outcome.held === undefined) expect(outcome.error).toBe('enough');

@@ -11,7 +11,7 @@
  * - A lease is granted only after a list shows it, and the total fits the limit: in that list, or for a call without a
  *   turn, when the lease was created. Each caller creates its leases before it counts, so the newest holder has counted
  *   all others.
- * - A call that may not wait takes no turn, unless the limit is 1. It takes only room that no waiter has asked for.
+ * - A call for one lease that may not wait takes no turn, unless the limit is 1. It leaves a lease for each waiter.
  * - Only the first waiter watches the leases, so a release wakes one caller. A small request overtakes a large one only
  *   while there is room for all known waiters. An acquire takes all its leases in one turn, because waiting with some
  *   of them could deadlock. A caller that loses its turn deletes its leases before it waits again.
@@ -150,7 +150,7 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
   }
 
   /**
-   * Resolves to undefined if no lease is free beside those that other callers wait for or are taking. Calls that come
+   * Resolves to undefined if no lease is free beside one for each waiter, and those that others are taking. Calls that come
    * together share the free leases. See {@link InterProcessLock.tryAcquire}.
    */
   async tryAcquire(options: AcquireOptions = {}): Promise<Ownership | undefined> {

@@ -43,3 +43,16 @@ it.each([1, 3, 12])('twelve calls of tryAcquire at once from %d clients get all 
     for (const release of granted) await release();
   }
 });
+
+it('a tryAcquire gets its lease before the later calls of its client that wait', async () => {
+  const stage = await new Stage().start();
+  const { client, run } = await stage.connect();
+  const semaphore = new InterProcessSemaphoreV2(client, '/limit', 2);
+  await run(() => semaphore.using(() => undefined));
+  const lease = await run(() => {
+    const trying = semaphore.tryAcquire();
+    for (let calls = 0; calls < 3; calls++) semaphore.acquire().catch(() => undefined);
+    return trying;
+  });
+  expect(lease?.isHeld()).toBe(true);
+});
