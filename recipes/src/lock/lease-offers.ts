@@ -26,6 +26,8 @@ const offersByClient = new WeakMap<CuratorFramework, Map<string, LeaseOffers>>()
 /** Exists while callers of one client acquire at one path. */
 export class LeaseOffers {
   readonly looks = new SharedLooks();
+  /** Rises when a caller of this client gives up a lease or its place in line. */
+  departures = 0;
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #waiters = new Set<LeaseWaiter>();
@@ -48,7 +50,13 @@ export class LeaseOffers {
     return offers;
   }
 
+  static noteRelease(client: CuratorFramework, path: string): void {
+    const offers = offersByClient.get(client)?.get(path);
+    if (offers !== undefined) offers.departures++;
+  }
+
   exit(waiter: LeaseWaiter): void {
+    if (waiter.wanted > 0) this.departures++;
     this.#waiters.delete(waiter);
     if (this.#waiters.size === 0) offersByClient.get(this.#client)?.delete(this.#path);
   }

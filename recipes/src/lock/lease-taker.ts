@@ -52,6 +52,8 @@ export class LeaseTaker implements LeaseWaiter {
   readonly #watches: OneShotWatches;
   readonly #notice: WaitNotice;
   #turn: Ownership | undefined;
+  /** Undefined once the call has looked a second time. */
+  #departuresAtCall: number | undefined;
   /** Leases that are created but not granted yet. */
   #leases: OwnedZnode[] = [];
   /** The leases in the latest list, oldest first. */
@@ -80,6 +82,7 @@ export class LeaseTaker implements LeaseWaiter {
     const { client, limit, report } = this.#parts;
     const stopListening = limit.on('change', this.#loop.wake);
     const offers = LeaseOffers.enter(client, this.#turnsPath, this);
+    this.#departuresAtCall = offers.departures;
     const step = () => (this.wanted > 0 ? this.#step(offers) : this.#stepWithoutTurn(offers));
     let granted: Leases | undefined;
     try {
@@ -133,7 +136,12 @@ export class LeaseTaker implements LeaseWaiter {
     // The lists lack the leases that this client has asked for since. So a burst of calls creates no more than fit.
     const room = limit.getCount() - look.count - (looks.tried - triedBefore) - look.turns.length;
     const unlisted = room > 0 ? offers.wantedBefore(this, look.turns) : 0;
-    if (room <= unlisted) return done(undefined);
+    if (room <= unlisted) {
+      // The look may show a znode that the program gave up together with this call.
+      const isOutdated = this.#departuresAtCall !== undefined && this.#departuresAtCall !== offers.departures;
+      this.#departuresAtCall = undefined;
+      return isOutdated ? AGAIN : done(undefined);
+    }
     looks.tried++;
     await this.#makeLeases();
     const wanted = look.turns.length + unlisted;
@@ -274,10 +282,13 @@ export class LeaseTaker implements LeaseWaiter {
   /** Returns undefined if a lease is lost or uncertain. */
   #grant(): Leases | undefined {
     const granted: Ownership[] = [];
+    const [client, path] = [this.#parts.client, this.#turnsPath];
+    const noteRelease = () => LeaseOffers.noteRelease(client, path);
     for (const lease of this.#leases) {
       const held = lease.grant();
       if (!held?.isHeld()) return undefined;
       standFor(held, lease.base);
+      held.onEnd(noteRelease);
       granted.push(held);
     }
     return granted;

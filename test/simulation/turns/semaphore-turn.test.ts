@@ -56,3 +56,25 @@ it('a tryAcquire gets its lease before the later calls of its client that wait',
   });
   expect(lease?.isHeld()).toBe(true);
 });
+
+it.each([
+  ['releases a lease', (semaphore) => semaphore.acquire().then((lease) => () => lease.release())],
+  [
+    'cancels a call that waits',
+    async (semaphore) => {
+      const stop = new AbortController();
+      semaphore.acquire({ signal: stop.signal }).catch(() => undefined);
+      return () => stop.abort();
+    },
+  ],
+])('a tryAcquire gets the last lease if its program %s in the same turn', async (_, begin) => {
+  const stage = await new Stage().start();
+  const { client, run } = await stage.connect();
+  const semaphore = new InterProcessSemaphoreV2(client, '/limit', 2);
+  await run(() => semaphore.acquire());
+  const [lease] = await run(async () => {
+    const giveUp = await begin(semaphore);
+    return Promise.all([semaphore.tryAcquire(), giveUp()]);
+  });
+  expect(lease?.isHeld()).toBe(true);
+});
