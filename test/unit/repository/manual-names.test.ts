@@ -36,7 +36,16 @@ describe('each name exists in the sources', () => {
   /** Names of other software, and a file name with a placeholder. */
   const FOREIGN = new Set([
     ...['codeSplitting', 'rolldownOptions', 'isolatedModules', 'enableShutdownHooks', 'highWaterMark'],
-    ...['concatMap', 'exhaustMap', 'lastValueFrom', 'fromEvent', 'takeUntil', 'bufferTime', 'bufferCount'],
+    ...[
+      'concatMap',
+      'exhaustMap',
+      'ignoreElements',
+      'lastValueFrom',
+      'fromEvent',
+      'takeUntil',
+      'bufferTime',
+      'bufferCount',
+    ],
     ...['preStop', 'authorityKeyIdentifier', 'disabledAlgorithms', 'choppedN'],
   ]);
 

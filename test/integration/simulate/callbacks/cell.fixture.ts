@@ -105,7 +105,7 @@ async function run(world: SimulatedWorld, cell: Cell): Promise<void> {
   if (behaviour.endsWith('SIGTERM')) checkShutdown(cell, seen);
 }
 
-/** One process runs without a logger, so that both ways of reporting are walked. Only a logger learns of a lost session. */
+/** One process runs without a logger, so that both ways of reporting are walked. Only a logger gets the fields of a lost session. */
 const hasLogger = ({ instances, behaviour }: Cell): boolean => instances > 1 || behaviour === 'blocks';
 
 export async function instance(
