@@ -29,6 +29,7 @@ import {
   toSessionId,
   type WatchedEvent,
   type Watcher,
+  Znode,
 } from 'zookeeper-client-ts';
 import { BOOKKEEPING, EventSource, ONE_ATTEMPT, onAbort, sequenceSuffix } from 'zookeeper-client-ts/internal';
 import { FakeTree, type FakeZnode } from '../../client/src/operations/fake-tree.fixture.ts';
@@ -274,7 +275,11 @@ export class FakeClient {
   checkExists(path: string, { watcher }: { watcher?: Watcher } = {}): Promise<Stat | undefined> {
     return this.#execute('exists', path, () => {
       if (watcher !== undefined) this.#servers.watches.push({ path, watcher, sessionId: this.sessionId });
-      return this.#servers.znodes.get(path)?.stat;
+      // The folders are not stored.
+      const numChildren = this.#servers.childrenOf(path).length;
+      return (
+        this.#servers.znodes.get(path)?.stat ?? (numChildren > 0 ? Znode.of(path, '', { numChildren }).stat : undefined)
+      );
     });
   }
 

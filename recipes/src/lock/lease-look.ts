@@ -9,49 +9,55 @@
  *   folder's counter misses some if it has stopped or started anew. A later list misses those that have gone, and one
  *   that is so old that its number seems to be newer than ours.
  */
-import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
+import { type CuratorFramework, joinPath, type Stat } from 'zookeeper-client-ts';
 import { CLEAN_UP, compareCounters, counterAfter, unlessAborted } from 'zookeeper-client-ts/internal';
 import { isBefore, lineUp, sequenceIn } from '../ownership/contender-names.ts';
 import { hasLateNumber } from '../ownership/line-order.ts';
 import type { OwnedZnode } from '../ownership/owned-znode.ts';
-import { type Children, childrenOf, listWithStat } from '../requests/listing.ts';
+import { childrenOf, listWithStat } from '../requests/listing.ts';
 
 interface LookParts {
   readonly client: CuratorFramework;
   readonly turnsPath: string;
   readonly leasesPath: string;
+  readonly limit: number;
 }
 
 /** A semaphore's znodes before a call has created its lease. */
 class LeaseLook {
   readonly turns: readonly string[];
-  /** The number of leases. */
+  /** The number of leases. It may include unknown children. */
   readonly count: number;
   readonly #parts: LookParts;
   /** Twice the number that the next lease would have got. */
   readonly #twiceNext: number;
 
-  private constructor(parts: LookParts, turns: readonly string[], { children, stat }: Children) {
+  private constructor(parts: LookParts, turns: readonly string[], count: number, stat: Stat | undefined) {
     this.#parts = parts;
     this.turns = turns;
-    this.count = lineUp(children, 'lease-').names.length;
+    this.count = count;
     this.#twiceNext = counterAfter(stat?.cversion ?? 0, stat?.numChildren ?? 0);
   }
 
-  /** One round trip, and no write. */
+  /** One round trip, or two if it seems full and nobody waits. No write. */
   static async take(parts: LookParts, signal: AbortSignal): Promise<LeaseLook> {
-    const { client, turnsPath, leasesPath } = parts;
+    const { client, turnsPath, leasesPath, limit } = parts;
     // A znode that this client has given up, and is still deleting, would pass for another caller's.
     const cleanUp = client[CLEAN_UP];
     if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
-    const [, turns, leases] = await Promise.all([
-      // Without it, a follower could show a lease whose release the program knows of. The lists meet any outage too.
+    const [, inLine, stat] = await Promise.all([
+      // Without it, a follower could show a lease whose release the program knows of. The reads meet any outage too.
       client.sync(leasesPath, { signal }).catch(() => undefined),
-      // In this order, a waiter that gets its leases meanwhile is in at least one list.
+      // In this order, a waiter that gets its leases meanwhile is counted at least once.
       childrenOf(client, turnsPath, { signal }),
-      listWithStat(client, leasesPath, { signal }),
+      client.checkExists(leasesPath, { signal }),
     ]);
-    return new LeaseLook(parts, lineUp(turns, 'lock-').names, leases);
+    const turns = lineUp(inLine, 'lock-').names;
+    const count = stat?.numChildren ?? 0;
+    if (turns.length > 0 || count < limit) return new LeaseLook(parts, turns, count, stat);
+    // Unknown children must not block a semaphore for good.
+    const listed = await listWithStat(client, leasesPath, { signal });
+    return new LeaseLook(parts, turns, lineUp(listed.children, 'lease-').names.length, listed.stat);
   }
 
   /** The most leases that there can have been when one of ours was created, with that one. @param listed a later list */

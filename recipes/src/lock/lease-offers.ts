@@ -26,7 +26,7 @@ const offersByClient = new WeakMap<CuratorFramework, Map<string, LeaseOffers>>()
 /** Exists while callers of one client acquire at one path. */
 export class LeaseOffers {
   readonly looks = new SharedLooks();
-  /** Rises when a caller of this client gives up a lease or its place in line. */
+  /** The number of leases and turns that callers of this client may have given up. It only rises. */
   departures = 0;
   readonly #client: CuratorFramework;
   readonly #path: string;
@@ -56,7 +56,7 @@ export class LeaseOffers {
   }
 
   exit(waiter: LeaseWaiter): void {
-    if (waiter.wanted > 0) this.departures++;
+    if (waiter.wanted > 0) this.departures += waiter.wanted + 1;
     this.#waiters.delete(waiter);
     if (this.#waiters.size === 0) offersByClient.get(this.#client)?.delete(this.#path);
   }

@@ -130,17 +130,17 @@ export class LeaseTaker implements LeaseWaiter {
     // It is left from a step that an outage has ended.
     if (this.#leases.length > 0) return this.#startOver();
     const { look, triedBefore } = await looks.take(
-      { client, turnsPath: this.#turnsPath, leasesPath: this.#leasesPath },
+      { client, turnsPath: this.#turnsPath, leasesPath: this.#leasesPath, limit: limit.getCount() },
       signal,
     );
-    // The lists lack the leases that this client has asked for since. So a burst of calls creates no more than fit.
+    // The look lacks the leases that this client has asked for since. So a burst of calls creates no more than fit.
     const room = limit.getCount() - look.count - (looks.tried - triedBefore) - look.turns.length;
     const unlisted = room > 0 ? offers.wantedBefore(this, look.turns) : 0;
     if (room <= unlisted) {
       // The look may show a znode that the program gave up together with this call.
-      const isOutdated = this.#departuresAtCall !== undefined && this.#departuresAtCall !== offers.departures;
+      const gone = offers.departures - (this.#departuresAtCall ?? offers.departures);
       this.#departuresAtCall = undefined;
-      return isOutdated ? AGAIN : done(undefined);
+      return room + gone > unlisted ? AGAIN : done(undefined);
     }
     looks.tried++;
     await this.#makeLeases();

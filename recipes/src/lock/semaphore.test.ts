@@ -249,7 +249,26 @@ describe('InterProcessSemaphoreV2', () => {
       const { servers, client, semaphore } = newSemaphore();
       await newSemaphore(servers).semaphore.acquireMany(2);
       expect(await semaphore.tryAcquire()).toBeUndefined();
-      expect(client.requests).toEqual([`getChildren ${PATH}/locks`, `getChildren ${PATH}/leases`]);
+      expect(client.requests).toEqual([
+        `getChildren ${PATH}/locks`,
+        `exists ${PATH}/leases`,
+        `getChildren ${PATH}/leases`,
+      ]);
+    });
+
+    it('list no leases behind a waiter', async () => {
+      const { servers, client, semaphore } = newSemaphore();
+      await newSemaphore(servers).semaphore.acquireMany(2);
+      servers.createSequential(`${PATH}/locks/lock-`, '', OTHER);
+      expect(await semaphore.tryAcquire()).toBeUndefined();
+      expect(client.requests).toEqual([`getChildren ${PATH}/locks`, `exists ${PATH}/leases`]);
+    });
+
+    it('do not count unknown children', async () => {
+      const { servers, semaphore } = newSemaphore();
+      for (const name of ['notes', 'more-notes']) servers.create(`${PATH}/leases/${name}`, '', OTHER);
+      semaphore.on('error', () => undefined);
+      expect(await countGranted([semaphore.tryAcquire(), semaphore.tryAcquire(), semaphore.tryAcquire()])).toBe(2);
     });
 
     it('leave a lease for a frozen caller, and take the others', async () => {
@@ -283,8 +302,8 @@ describe('InterProcessSemaphoreV2', () => {
         'enough',
         new Set([undefined]),
       ]);
-      // Two lists for the first call, and two for all others.
-      expect(client.requests).toHaveLength(4);
+      // Three reads for the first call, and three for all others.
+      expect(client.requests).toHaveLength(6);
     });
 
     it('do not overtake an earlier call of their client that has no znode yet', async () => {

@@ -57,24 +57,27 @@ it('a tryAcquire gets its lease before the later calls of its client that wait',
   expect(lease?.isHeld()).toBe(true);
 });
 
-it.each([
-  ['releases a lease', (semaphore) => semaphore.acquire().then((lease) => () => lease.release())],
-  [
-    'cancels a call that waits',
-    async (semaphore) => {
-      const stop = new AbortController();
-      semaphore.acquire({ signal: stop.signal }).catch(() => undefined);
-      return () => stop.abort();
-    },
-  ],
-])('a tryAcquire gets the last lease if its program %s in the same turn', async (_, begin) => {
+it('a tryAcquire gets the last lease if its program releases that in the same turn', async () => {
+  const stage = await new Stage().start();
+  const { client, run } = await stage.connect();
+  const semaphore = new InterProcessSemaphoreV2(client, '/limit', 2);
+  const { parts } = await run(() => semaphore.acquireMany(2));
+  const [lease] = await run(() => Promise.all([semaphore.tryAcquire(), parts[0].release()]));
+  expect(lease?.isHeld()).toBe(true);
+});
+
+it('a tryAcquire gets the last lease in place of a call that its program has just cancelled', async () => {
   const stage = await new Stage().start();
   const { client, run } = await stage.connect();
   const semaphore = new InterProcessSemaphoreV2(client, '/limit', 2);
   await run(() => semaphore.acquire());
-  const [lease] = await run(async () => {
-    const giveUp = await begin(semaphore);
-    return Promise.all([semaphore.tryAcquire(), giveUp()]);
+  const lease = await run(async () => {
+    const stop = new AbortController();
+    semaphore.acquire({ signal: stop.signal }).catch(() => undefined);
+    // Its request is sent, and not answered yet.
+    await new Promise<void>((resolve) => client.clock.soon(resolve));
+    stop.abort();
+    return semaphore.tryAcquire();
   });
   expect(lease?.isHeld()).toBe(true);
 });
