@@ -180,6 +180,17 @@ describe('a loss', () => {
       expect(lines.filter((line) => line.startsWith('lost'))).toEqual([]);
     });
 
+    it('is none if its consumer is closed after the outage', async () => {
+      const closeLater = async (client) => {
+        await produce(client);
+        const consumer = consume(client, () => sleep(100_000));
+        await sleep(30_000);
+        await consumer.close({ timeoutMs: 0 }).catch(() => undefined);
+      };
+      const lines = await linesOf(closeLater, (a) => a.cutOff(11_000).then(() => sleep(20_000)), standard);
+      expect(lines).toEqual([]);
+    });
+
     it('is printed when its session ends', async () => {
       const lines = await linesOf(workFor(100_000), (a) => a.cutOff(30_000), standard);
       expect(withoutOver(lines)).toEqual([`lost the session and ${named}: OVER`]);
