@@ -193,7 +193,8 @@ describe.each([
     const end = "client.on('state', () => process.exit()); await client.create('/cut');";
     const leader = await startLeader({ connectString, options, end });
     proxy.cutAfter('request', 1);
-    expect([await leader.end(), server.sessions]).toEqual([SILENT, []]);
+    const stderr = 'zookeeper:framework lost the leadership /leader: the connection to the servers is gone\n';
+    expect([await leader.end(), server.sessions]).toEqual([{ ...SILENT, stderr }, []]);
   });
 });
 

@@ -163,7 +163,10 @@ it('the scheduler runs each job once, whatever becomes of its masters', async ()
   expect(await Promise.all(running.map(({ process }) => process.end('SIGTERM')))).toEqual([0, 0, 0]);
   // A run that the freeze or the outage has caught holds up later ticks, and is rightly reported.
   const overrun = /^.* is late in attempt \d+: .* has been running for .*\n( {4}at .*\n)*/gm;
-  for (const service of running) expect((await service.printed()).replace(overrun, '')).toMatch(/^(ran .*\n)*$/);
+  // The outage may cost a session or the leadership too.
+  const lines = /^((ran |zookeeper:framework lost the (session|leadership)).*\n)*$/;
+  for (const service of running) expect((await service.printed()).replace(overrun, '')).toMatch(lines);
+  expect(await frozen.printed()).toContain('lost the session and the leadership /scheduler/job: ');
 
   const runs = await readRuns();
   const first = Date.parse(runs[0]?.due ?? '');

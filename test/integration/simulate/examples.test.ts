@@ -257,9 +257,10 @@ const BROKEN = 'DeserializationError';
  */
 function explain({ name, output }: SimulatedProcess, history: readonly string[]) {
   let position = 0;
-  return output.flatMap((line, index) => {
+  const own = output.filter((line) => !line.startsWith('zookeeper:framework lost the session: '));
+  return own.flatMap((line, index) => {
     if (line.startsWith('listens ')) return [];
-    const isStart = output[index + 1]?.startsWith('listens ') ?? false;
+    const isStart = own[index + 1]?.startsWith('listens ') ?? false;
     const state = line.startsWith(BROKEN) ? BROKEN : line;
     // A value may come twice, because a write is repeated after a lost reply. The default needs a new deletion.
     const from = line === DEFAULT && !isStart ? position + 1 : position;
