@@ -17,7 +17,8 @@
  *   of them could deadlock. A caller that loses its turn deletes its leases before it waits again.
  * - All or nothing: whatever an acquire rejects with, it leaves no lease behind (CURATOR-335, 462).
  * - A change of the limit wakes the waiters (CURATOR-75). It never revokes a lease.
- * - Unknown children among the leases are not counted. (Curator counts them.)
+ * - Unknown children among the leases are not counted, except by calls without a turn that come together. (Curator
+ *   counts them.)
  */
 import { type CuratorFramework, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
 import {

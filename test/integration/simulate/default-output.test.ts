@@ -197,6 +197,17 @@ describe('a loss', () => {
     });
   });
 
+  it('of a job is printed if its loop ends at the signal, after the outage', async () => {
+    const loop = async (client) => {
+      const jobs = new JobQueue(client, '/r');
+      await jobs.add('a', { id: '17' });
+      for await (const job of jobs.consume()) if (await sleep(30_000).then(() => job.signal.aborted)) break;
+    };
+    const outlast = (a) => a.cutOff(11_000).then(() => sleep(20_000));
+    const lines = await linesOf(loop, outlast, { connectionStateErrorPolicy: 'standard' });
+    expect(lines).toEqual(['lost the job 17 of /r: the connection to the servers is gone']);
+  });
+
   it('of an idle session has a line', async () => {
     const lines = await linesOf(Boolean, (a) => a.freeze(30_000));
     expect(withoutOver(lines)).toEqual(['lost the session: OVER']);
