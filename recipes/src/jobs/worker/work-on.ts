@@ -10,22 +10,17 @@ import type { RunningJob } from './running-job.ts';
 
 /**
  * Does a job. What it returns is the job's result. If it throws, the attempt has failed.
- * @inline
- */
-export type JobHandler<T, Result> = (job: ResumableJob<T>) => Result | PromiseLike<Result>;
-
-/**
- * Does a job, and may return an Observable. Its last value is then the job's result, and its error fails the attempt.
+ * It may return an Observable. Its last value is then the job's result, and its error fails the attempt.
  * `job.signal` unsubscribes, and the job is then not done.
  * @inline
  */
-export type ObservableJobHandler<T, Result, Returned> = (
+export type JobHandler<T, Result, Returned> = (
   job: ResumableJob<T>,
 ) => Result | PromiseLike<Result> | (Returned & IfFits<Returned, Result>);
 
 /**
  * Accepts an Observable of results, also behind a promise. Where nothing has inferred `Returned`, the compiler takes this
- * for `never`. So a program's stand-in or wrapper for `work` sees a plain `JobHandler`, and compiles as it always has.
+ * for `never`. So a program's stand-in or wrapper for `work` sees a handler without Observables, and compiles.
  * @inline
  */
 type IfFits<Returned, Result> = unknown extends Returned

@@ -42,7 +42,7 @@ const EACH_START = 'the program calls it again at each start';
 
 const job = (name: string, options: WorkOptions, hangs: RegExp): Place => ({
   name,
-  covers: ['JobHandler', 'ObservableJobHandler', 'ObservableOf.subscribe'],
+  covers: ['JobHandler', 'ObservableOf.subscribe'],
   kind: 'work',
   observable: 'runs',
   names: ['JobQueue', PATH, 'order-17', 'attempt 1'],
