@@ -257,7 +257,9 @@ const BROKEN = 'DeserializationError';
  */
 function explain({ name, output }: SimulatedProcess, history: readonly string[]) {
   let position = 0;
-  const own = output.filter((line) => !line.startsWith('zookeeper:framework lost the session: '));
+  const own = output.filter(
+    (line) => !/^zookeeper:framework (lost the session: |no session could be opened yet )/.test(line),
+  );
   return own.flatMap((line, index) => {
     if (line.startsWith('listens ')) return [];
     const isStart = own[index + 1]?.startsWith('listens ') ?? false;
