@@ -94,17 +94,19 @@ interface Looked {
 export class SharedLooks {
   /** The number of leases that calls without a turn have begun to create. It only rises. */
   tried = 0;
-  #isLooking = false;
+  /** The look of a lone call, while it is under way. */
+  lone: Promise<unknown> | undefined;
   /** The look that has not been sent yet. */
   #next: { readonly looked: Promise<Looked>; readonly unwanted: AbortController; callers: number } | undefined;
 
   async take(parts: LookParts, signal: AbortSignal): Promise<Looked> {
-    if (this.#isLooking || this.#next?.callers) return await this.#share(parts, signal);
-    this.#isLooking = true;
+    if (this.lone !== undefined || this.#next?.callers) return await this.#share(parts, signal);
+    const looking = this.#takeNow(parts, signal);
+    this.lone = looking;
     try {
-      return await this.#takeNow(parts, signal);
+      return await looking;
     } finally {
-      this.#isLooking = false;
+      this.lone = undefined;
     }
   }
 

@@ -3,7 +3,7 @@
  * for room instead of a turn. `semaphore.ts` has the layout and the rules.
  */
 import { CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
-import { BY_RECIPE, bookkeeping, onAbort } from 'zookeeper-client-ts/internal';
+import { BY_RECIPE, bookkeeping, onAbort, unlessAborted } from 'zookeeper-client-ts/internal';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { Contender } from '../ownership/contender.ts';
 import { lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
@@ -83,7 +83,8 @@ export class LeaseTaker implements LeaseWaiter {
     const stopListening = limit.on('change', this.#loop.wake);
     const offers = LeaseOffers.enter(client, this.#turnsPath, this);
     this.#departuresAtCall = offers.departures;
-    const step = () => (this.wanted > 0 ? this.#step(offers) : this.#stepWithoutTurn(offers));
+    const earlierLook = offers.looks.lone;
+    const step = () => (this.wanted > 0 ? this.#step(offers, earlierLook) : this.#stepWithoutTurn(offers));
     let granted: Leases | undefined;
     try {
       granted = await this.#loop.run(step, this.#request);
@@ -98,7 +99,7 @@ export class LeaseTaker implements LeaseWaiter {
     }
   }
 
-  async #step(offers: LeaseOffers): Promise<Next<Leases | undefined>> {
+  async #step(offers: LeaseOffers, earlierLook: Promise<unknown> | undefined): Promise<Next<Leases | undefined>> {
     const { signal, mayWait } = this.#request;
     // A lost connection ends the turn too. If its znode has survived, it is ours again at once.
     if (!this.#turn?.isHeld() && (!mayWait || this.#leases.length > 0)) {
@@ -110,6 +111,11 @@ export class LeaseTaker implements LeaseWaiter {
       if (!mayWait) return this.#turn === undefined ? done(undefined) : AGAIN;
       const early = await this.#awaitTurn();
       if (early !== undefined) return this.#finish(early);
+    }
+    // An earlier call of this client may need a second round trip for its look, and must create its lease first.
+    if (earlierLook !== undefined && earlierLook === offers.looks.lone) {
+      await unlessAborted(Promise.allSettled([earlierLook]), signal);
+      await new Promise<void>((resolve) => this.#parts.client.clock.soon(resolve));
     }
     const fits = await this.#makeLeases();
     if (!this.#areOfThisTurn) return this.#startOver();

@@ -44,18 +44,24 @@ it.each([1, 3, 12])('twelve calls of tryAcquire at once from %d clients get all 
   }
 });
 
-it('a tryAcquire gets its lease before the later calls of its client that wait', async () => {
-  const stage = await new Stage().start();
-  const { client, run } = await stage.connect();
-  const semaphore = new InterProcessSemaphoreV2(client, '/limit', 2);
-  await run(() => semaphore.using(() => undefined));
-  const lease = await run(() => {
-    const trying = semaphore.tryAcquire();
-    for (let calls = 0; calls < 3; calls++) semaphore.acquire().catch(() => undefined);
-    return trying;
-  });
-  expect(lease?.isHeld()).toBe(true);
-});
+it.each([0, 2])(
+  'a tryAcquire gets its lease before the later calls of its client that wait, beside %d unknown children',
+  async (unknown) => {
+    const stage = await new Stage().start();
+    const { client, run } = await stage.connect();
+    const semaphore = new InterProcessSemaphoreV2(client, '/limit', 2);
+    semaphore.on('error', () => undefined);
+    await run(() => semaphore.acquire());
+    for (let child = 0; child < unknown; child++)
+      await run(() => client.create(`/limit/leases/notes-${'x'.repeat(child)}`));
+    const lease = await run(() => {
+      const trying = semaphore.tryAcquire();
+      for (let calls = 0; calls < 3; calls++) semaphore.acquire().catch(() => undefined);
+      return trying;
+    });
+    expect(lease?.isHeld()).toBe(true);
+  },
+);
 
 it('a tryAcquire gets the last lease if its program releases that in the same turn', async () => {
   const stage = await new Stage().start();
