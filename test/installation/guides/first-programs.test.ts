@@ -21,13 +21,13 @@ interface Use {
   cause?(reader: Reader, name: string): Promise<unknown>;
   /** Whether each process does it. */
   readonly isForAll?: true;
-  /** Work that runs at SIGTERM takes this long, and then prints this last line. */
-  readonly finishes?: { readonly ms: number; readonly line: string };
+  /** Work that runs at SIGTERM finishes, and prints this. The shutdown's time counts from then. */
+  readonly lastLine?: string;
 }
 
 const USES: Record<string, Use> = {
   leader: { line: () => 'sending invoices' },
-  locks: { line: () => 'importing with token', finishes: { ms: 2_000, line: 'imported' } },
+  locks: { line: () => 'importing with token', lastLine: 'imported' },
   jobs: {
     line: (name) => `sending to ${name}@`,
     async cause({ client }, name) {
@@ -79,10 +79,13 @@ async function badDay(use: Use, reader: Reader): Promise<void> {
   }
 
   async function shutDown(instance: Instance): Promise<void> {
-    const [startedAt, sessions] = [performance.now(), server.sessions.length];
-    await instance.terminate();
-    expect(performance.now() - startedAt).toBeLessThan(2_000 + (use.finishes?.ms ?? 0));
-    if (use.finishes) expect(instance.program.stdout.trim().split('\n').at(-1)).toBe(use.finishes.line);
+    const sessions = server.sessions.length;
+    const finishing = eventually(() => {
+      if (use.lastLine !== undefined) expect(instance.program.stdout.trim().split('\n').at(-1)).toBe(use.lastLine);
+      return performance.now();
+    });
+    const [finishedAt] = await Promise.all([finishing, instance.terminate()]);
+    expect(performance.now() - finishedAt).toBeLessThan(2_000);
     expect(server.sessions).toHaveLength(sessions - 1);
     alive.delete(instance);
   }

@@ -136,10 +136,12 @@ describe('a loss', () => {
   });
 
   it('is printed each time that it happens', async () => {
-    const twice = async (a, hosts) => {
-      await removeAll(a, hosts).catch(() => undefined);
-      await sleep(5000);
-      await removeAll(a, hosts).catch(() => undefined);
+    const twice = async (_a, hosts) => {
+      await using admin = await connect(hosts);
+      for (let round = 0; round < 2; round++) {
+        await admin.delete(`/r/${(await admin.getChildren('/r'))[0]}`);
+        await sleep(5000);
+      }
     };
     const line = `lost the leadership /r: ${DELETED}`;
     expect(await linesOf((client) => new LeaderLatch(client, '/r').start(), twice)).toEqual([line, line]);
@@ -185,7 +187,7 @@ describe('a loss', () => {
         await produce(client);
         const consumer = consume(client, () => sleep(100_000));
         await sleep(30_000);
-        await consumer.close({ timeoutMs: 0 }).catch(() => undefined);
+        await consumer.close({ timeoutMs: 0 });
       };
       const lines = await linesOf(closeLater, (a) => a.cutOff(11_000).then(() => sleep(20_000)), standard);
       expect(lines).toEqual([]);
