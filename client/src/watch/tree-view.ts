@@ -13,21 +13,18 @@
  * - After an outage everything that was known is compared with what is there (a znode by its czxid and mzxid, not by
  *   its version, which starts over).
  */
-import { EventType, parentOf, type Stat } from 'zookeeper-protocol-ts';
+import { EventType, parentOf } from 'zookeeper-protocol-ts';
 import { checkMethods } from '../check-methods.ts';
-import { hasCode, type NoAuthError } from '../errors.ts';
+import type { NoAuthError } from '../errors.ts';
 import { ITEM_BYTES, STALE_PATHS_BYTES_MAX } from '../limits.ts';
-import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
+import { type FoundZnode, ROUND_ZNODES_MAX, TreeReader, type WantedZnode } from './tree-reader.ts';
 import type { WatchScope } from './watch-stream.ts';
-import { type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
-import { isWriteMark, toContent } from './write-mark.ts';
+import type { Decode, ReadPass, WatchView } from './watch-view.ts';
+import { isWriteMark } from './write-mark.ts';
 import { Znode } from './znode.ts';
 import { isNextData, isOtherData, type TreeChange, toZnodeChange } from './znode-change.ts';
 import type { WatchedPath } from './znode-view.ts';
-
-/** How many reads are under way at a time. */
-const READS_MAX = 64;
 
 /** What a path counts for while it awaits a read. */
 const bytesOf = (path: string): number => ITEM_BYTES + path.length;
@@ -60,18 +57,6 @@ interface KnownZnode {
   readonly children: Set<string>;
 }
 
-/** The result of reading a path. */
-type FoundZnode =
-  | { readonly kind: 'missing' }
-  | { readonly kind: 'refused'; readonly error: NoAuthError }
-  | {
-      readonly kind: 'there';
-      readonly data: Buffer;
-      readonly stat: Stat;
-      /** The sorted names of the children, if they were listed. */
-      readonly children: readonly string[] | undefined;
-    };
-
 /** A path that must be read again. */
 interface StalePath {
   /** The number of events since the last read. */
@@ -88,6 +73,19 @@ interface Cause {
   isContinuous: boolean;
 }
 
+/** One path in a round of reads. */
+interface Reading extends WantedZnode, Cause {
+  readonly rescan: boolean;
+  found: FoundZnode | undefined;
+}
+
+/** The order of a round's changes: what is gone, then what had no list to wait for, then the rest. */
+const STEPS: readonly ((found: FoundZnode) => boolean)[] = [
+  (found) => found.kind !== 'there',
+  (found) => found.kind === 'there' && found.children === undefined,
+  (found) => found.kind === 'there' && found.children !== undefined,
+];
+
 /** The old value of a path's next change, and the events since then. */
 interface PendingChange extends Cause {
   readonly old: Znode | undefined;
@@ -97,6 +95,7 @@ export class TreeView implements WatchView<TreeChange> {
   readonly path: string;
   readonly recursive = true;
   readonly #scope: WatchScope;
+  readonly #reader: TreeReader;
   readonly #selector: TreeSelector;
   readonly #keepsData: boolean;
   /** By the server's path. */
@@ -123,6 +122,7 @@ export class TreeView implements WatchView<TreeChange> {
   ) {
     this.path = server;
     this.#scope = scope;
+    this.#reader = new TreeReader(server, scope.connection.frameLimitsAt(''));
     this.#selector = selector;
     this.#keepsData = keepData;
     this.#stale.set(server, { events: 0, rescan: true });
@@ -165,15 +165,18 @@ export class TreeView implements WatchView<TreeChange> {
   }
 
   async read(pass: ReadPass): Promise<void> {
-    const reads: Promise<void>[] = [];
+    const round: Reading[] = [];
     for (const [path, stale] of this.#stale) {
       this.#stale.delete(path);
       if (!stale.rescan) this.#namedBytes -= bytesOf(path);
-      if (reads.push(this.#readPath(pass, path, stale)) === READS_MAX) break;
+      if (round.push(this.#toReading(pass, path, stale)) === ROUND_ZNODES_MAX) break;
     }
-    // Wait for all reads. One that kept running could set a watch that is never removed.
-    const outcomes = await Promise.allSettled(reads);
-    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+    await this.#reader.read(pass, round, this.#onRead);
+    const { decode } = pass;
+    if (decode !== undefined) await Promise.all(round.map((reading) => this.#decode(reading, decode)));
+    for (const isDue of STEPS) {
+      for (const reading of round) if (reading.found && isDue(reading.found)) this.#apply(reading, reading.found);
+    }
     if (this.#stale.size > 0 || this.#isSynced) return;
     this.#isSynced = true;
     this.#isSyncedDue = true;
@@ -240,43 +243,39 @@ export class TreeView implements WatchView<TreeChange> {
     }
   }
 
-  async #readPath(pass: ReadPass, path: string, stale: StalePath): Promise<void> {
+  #toReading({ watcher }: ReadPass, path: string, stale: StalePath): Reading {
     // Events below an unreadable znode were ignored, so its children must be listed.
     const rescan = stale.rescan || this.#isUnreadable(path);
-    const isContinuous = !rescan && pass.watcher === undefined;
-    if (pass.watcher !== undefined) this.#oneShotPaths.add(path);
-    const found = await this.#readZnode(pass, path, { lists: !isContinuous && this.#isTraversed(path) });
+    const isContinuous = !rescan && watcher === undefined;
+    if (watcher !== undefined) this.#oneShotPaths.add(path);
+    const { events } = stale;
+    const lists = !isContinuous && this.#isTraversed(path);
+    const dataBytes = events === 0 ? this.#known.get(path)?.znode.stat.dataLength : undefined;
+    return { path, lists, dataBytes, events, isContinuous, rescan, found: undefined };
+  }
+
+  readonly #onRead = (reading: Reading, found: FoundZnode): void => {
+    reading.found = found;
     // The replies already reflect the events that arrived during the reads.
-    const meanwhile = this.#stale.get(path);
-    const cause = { events: stale.events + (meanwhile?.events ?? 0), isContinuous };
-    if (meanwhile !== undefined) meanwhile.events = 0;
-    if (found.kind === 'missing') return this.#onMissing(path, cause);
-    const data = found.kind === 'there' ? await pass.decode?.(this.#toUser(path), found.data) : undefined;
+    const meanwhile = this.#stale.get(reading.path);
+    if (meanwhile === undefined) return;
+    reading.events += meanwhile.events;
+    meanwhile.events = 0;
+  };
+
+  async #decode(reading: Reading, decode: Decode): Promise<void> {
+    const { path, found } = reading;
+    if (found?.kind === 'there') reading.found = { ...found, data: await decode(this.#toUser(path), found.data) };
+  }
+
+  #apply(reading: Reading, found: FoundZnode): void {
+    const { path, rescan } = reading;
+    if (found.kind === 'missing') return this.#onMissing(path, reading);
     // Its parent's own read will find it, if it is still there.
     if (path !== this.path && !this.#known.has(parentOf(path))) return;
     if (found.kind === 'refused') return this.#onRefused(path, found.error);
-    this.#onFound(path, new Znode(this.#toUser(path), { stat: found.stat, data: data ?? found.data }), cause);
+    this.#onFound(path, new Znode(this.#toUser(path), found), reading);
     if (found.children !== undefined) this.#onChildren(path, { names: found.children, rescan });
-  }
-
-  /** @throws NoAuthError if the root is unreadable */
-  async #readZnode(pass: ReadPass, path: string, { lists }: { lists: boolean }): Promise<FoundZnode> {
-    const read = (options: Parameters<typeof pass.zk.getData>[1]) => pass.zk.getData(path, options);
-    const isRoot = path === this.path;
-    try {
-      // Only the root needs a watch for its creation. Other znodes are found through their parents.
-      const found = await readUnlessMissing(pass, path, { read, awaitsCreation: isRoot });
-      if (found === undefined) return { kind: 'missing' };
-      const listed = lists
-        ? await pass.zk.getChildren(path, { watcher: pass.watcher, replyBytesMax: LONGEST_REPLY_BYTES })
-        : undefined;
-      return { kind: 'there', ...found, children: listed && toContent(listed.children) };
-    } catch (error) {
-      // Gone between the two reads.
-      if (hasCode(error, 'NO_NODE')) return { kind: 'missing' };
-      if (hasCode<NoAuthError>(error, 'NO_AUTH') && !isRoot) return { kind: 'refused', error };
-      throw error;
-    }
   }
 
   #onFound(path: string, znode: Znode, cause: Cause): void {
@@ -361,7 +360,7 @@ export class TreeView implements WatchView<TreeChange> {
   #expectChange(path: string, old: Znode | undefined, cause: Cause): void {
     const pending = this.#pending.get(path);
     if (pending === undefined) {
-      this.#pending.set(path, { old, ...cause });
+      this.#pending.set(path, { old, events: cause.events, isContinuous: cause.isContinuous });
     } else {
       pending.events += cause.events;
       pending.isContinuous &&= cause.isContinuous;

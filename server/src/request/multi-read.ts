@@ -9,14 +9,20 @@ const RESULT_BYTES_MAX = 64 * 1024 * 1024;
 /**
  * Executes all reads against one state of the tree. A failed read doesn't affect the others. Watch flags are ignored,
  * as in Apache ZooKeeper.
- * @throws MarshallingError for anything but getData and getChildren, and beyond {@link RESULT_BYTES_MAX}
+ * @throws MarshallingError for anything but getData and getChildren, and beyond {@link RESULT_BYTES_MAX} or the client's own limit
  */
-export function multiRead(reads: readonly MultiOperation[], tree: DataTree, principal: Principal): MultiResult[] {
+export function multiRead(
+  reads: readonly MultiOperation[],
+  tree: DataTree,
+  principal: Principal,
+  askedBytesMax = Infinity,
+): MultiResult[] {
+  const bytesMax = Math.min(RESULT_BYTES_MAX, askedBytesMax);
   let bytes = 0;
   return reads.map((operation) => {
     const result = readOne(operation, tree, principal);
     bytes += bytesOf(result);
-    if (bytes > RESULT_BYTES_MAX) throw new MarshallingError(`a multiRead of more than ${RESULT_BYTES_MAX} bytes`);
+    if (bytes > bytesMax) throw new MarshallingError(`a multiRead of more than ${bytesMax} bytes`);
     return result;
   });
 }

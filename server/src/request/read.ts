@@ -8,6 +8,7 @@ import {
   type SessionId,
   STAT_BYTES,
 } from 'zookeeper-protocol-ts';
+import { readReplyLimit } from 'zookeeper-protocol-ts/internal';
 import type { DataTree } from '../tree/data-tree.ts';
 import { isAllowed, userOf, withoutHashes } from '../tree/permissions.ts';
 import { mayRead } from '../tree/read-access.ts';
@@ -42,7 +43,10 @@ export function read<O extends Origin>(
         return getAcl(request, tree, writer);
       case OpCode.multiRead: {
         const reads = operations.multiRead.request.read(request.body);
-        operations.multiRead.response.write(writer, multiRead(reads, tree, request.origin));
+        operations.multiRead.response.write(
+          writer,
+          multiRead(reads, tree, request.origin, readReplyLimit(request.body)),
+        );
         return ErrorCode.OK;
       }
       case OpCode.getEphemerals:
