@@ -108,8 +108,7 @@ export class TreeReader {
       };
       return { kind: 'getData', path, bytes: znode.dataBytes ?? this.#largest.get(parent) ?? Infinity, onResult };
     };
-    const send = (reads: readonly Read[]) =>
-      joins ? allOf(this.#toBatches(reads).map((batch) => this.#readBatch(pass, batch))) : this.#readEach(pass, reads);
+    const send = (reads: readonly Read[]) => (joins ? this.#readJoined(pass, reads) : this.#readEach(pass, reads));
     await send(znodes.map(toRead));
     this.#largest = largest;
     if (lists.length > 0) await send(lists);
@@ -133,6 +132,13 @@ export class TreeReader {
     };
     const asked = [...unknown].filter(([, { count }]) => count >= SIBLINGS_MIN);
     await allOf(asked.map(([parent, { path }]) => ask(parent, path)));
+  }
+
+  #readJoined(pass: ReadPass, reads: readonly Read[]): Promise<void> {
+    const batches = this.#toBatches(reads).map((batch) => this.#readBatch(pass, batch));
+    // The server then works while the program handles the changes of the last round.
+    pass.zk.sendNow();
+    return allOf(batches);
   }
 
   /** A read that exceeds a batch goes alone. */

@@ -54,7 +54,8 @@ const NO_DATA = Buffer.alloc(0);
 
 interface KnownZnode {
   znode: Znode;
-  readonly children: Set<string>;
+  /** Undefined until the first child, because most znodes have none. */
+  children: Set<string> | undefined;
 }
 
 /** A path that must be read again. */
@@ -271,31 +272,37 @@ export class TreeView implements WatchView<TreeChange> {
   #apply(reading: Reading, found: FoundZnode): void {
     const { path, rescan } = reading;
     if (found.kind === 'missing') return this.#onMissing(path, reading);
+    const parent = path === this.path ? undefined : this.#known.get(parentOf(path));
     // Its parent's own read will find it, if it is still there.
-    if (path !== this.path && !this.#known.has(parentOf(path))) return;
+    if (path !== this.path && parent === undefined) return;
     if (found.kind === 'refused') return this.#onRefused(path, found.error);
-    this.#onFound(path, new Znode(this.#toUser(path), found), reading);
+    this.#onFound(path, new Znode(this.#toUser(path), found), parent, reading);
     if (found.children !== undefined) this.#onChildren(path, { names: found.children, rescan });
   }
 
-  #onFound(path: string, znode: Znode, cause: Cause): void {
+  #onFound(path: string, znode: Znode, parent: KnownZnode | undefined, cause: Cause): void {
     this.#forgetRefusal(path);
     const known = this.#known.get(path);
     // Unchanged: keep the reported object, so that it becomes the `oldNode` of the next change.
     if (known !== undefined && !isOtherData(known.znode.stat, znode.stat)) return;
     this.#expectChange(path, known?.znode, cause);
-    this.#known.set(path, { znode, children: known?.children ?? new Set() });
-    if (path !== this.path) this.#known.get(parentOf(path))?.children.add(path);
+    if (known !== undefined) {
+      known.znode = znode;
+      return;
+    }
+    this.#known.set(path, { znode, children: undefined });
+    if (parent !== undefined) parent.children = (parent.children ?? new Set()).add(path);
   }
 
   #onChildren(path: string, { names, rescan }: { names: readonly string[]; rescan: boolean }): void {
-    const known = this.#known.get(path)?.children ?? new Set<string>();
+    const known = this.#known.get(path)?.children;
+    if (names.length === 0 && known === undefined && !this.#unreadable.has(path)) return;
     const paths = names.map((name) => (path === '/' ? `/${name}` : `${path}/${name}`));
     const listed = new Set(paths.filter((child) => this.#selector.acceptChild(this.#toUser(child))));
-    for (const child of known) if (!listed.has(child)) this.#onMissing(child, { events: 0, isContinuous: false });
+    for (const child of known ?? []) if (!listed.has(child)) this.#onMissing(child, { events: 0, isContinuous: false });
     for (const child of this.#unreadable.get(path) ?? []) if (!listed.has(child)) this.#forgetRefusal(child);
     for (const child of listed) {
-      if (rescan || !known.has(child)) this.#markStale(child, { events: 0, rescan: true });
+      if (rescan || !known?.has(child)) this.#markStale(child, { events: 0, rescan: true });
     }
   }
 
@@ -309,10 +316,11 @@ export class TreeView implements WatchView<TreeChange> {
   }
 
   #isUnreadable(path: string): boolean {
-    return this.#unreadable.get(parentOf(path))?.has(path) ?? false;
+    return this.#unreadable.size > 0 && this.#unreadable.get(parentOf(path))?.has(path) === true;
   }
 
   #forgetRefusal(path: string): void {
+    if (this.#unreadable.size === 0) return;
     const siblings = this.#unreadable.get(parentOf(path));
     siblings?.delete(path);
     if (siblings?.size === 0) this.#unreadable.delete(parentOf(path));
@@ -340,9 +348,9 @@ export class TreeView implements WatchView<TreeChange> {
       if (cause.events > 0) this.#onUnseen();
       return;
     }
-    for (const child of [...known.children]) this.#leave(child, { events: 0, isContinuous: false });
+    for (const child of [...(known.children ?? [])]) this.#leave(child, { events: 0, isContinuous: false });
     this.#known.delete(path);
-    if (path !== this.path) this.#known.get(parentOf(path))?.children.delete(path);
+    if (path !== this.path) this.#known.get(parentOf(path))?.children?.delete(path);
     this.#expectChange(path, known.znode, cause);
     const pending = this.#pending.get(path);
     if (pending === undefined) return;

@@ -79,8 +79,10 @@ export function toZnodeChange(step: {
 }): ZnodeChange {
   const { path, old, now, isFirst, gap } = step;
   if (isFirst) {
-    const current = { kind: 'current', path, oldNode: undefined, gap } as const;
-    return now === undefined ? { ...current, node: now } : { ...current, node: now };
+    // Both are alike, but each has its own type.
+    return now === undefined
+      ? { kind: 'current', path, oldNode: undefined, gap, node: now }
+      : { kind: 'current', path, oldNode: undefined, gap, node: now };
   }
   if (old === undefined) {
     return now === undefined

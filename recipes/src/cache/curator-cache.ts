@@ -103,8 +103,8 @@ export interface CuratorCacheEvents<T> extends ErrorEvents {
 
 interface CachedZnode<T> {
   node: ChildData<T>;
-  /** Paths. */
-  readonly children: Set<string>;
+  /** Paths. Undefined until the first child, because most znodes have none. */
+  children: Set<string> | undefined;
 }
 
 const NO_DATA = Buffer.alloc(0);
@@ -423,9 +423,9 @@ export class CuratorCache<T = Uint8Array>
     if (path !== this.path) {
       const parent = this.#znodes.get(parentOf(path));
       if (parent === undefined) return void this.#orphans.set(path, node);
-      parent.children.add(path);
+      parent.children = (parent.children ?? new Set()).add(path);
     }
-    this.#znodes.set(path, { node: this.#toKept(node), children: new Set() });
+    this.#znodes.set(path, { node: this.#toKept(node), children: undefined });
     this.#events.emit('created', undefined, node);
     if (this.#orphans.size === 0) return;
     for (const orphan of [...this.#orphans.values()]) {
@@ -449,10 +449,10 @@ export class CuratorCache<T = Uint8Array>
     this.#orphans.delete(path);
     const known = this.#znodes.get(path);
     if (known === undefined) return;
-    for (const child of [...known.children]) this.#remove(child);
+    for (const child of [...(known.children ?? [])]) this.#remove(child);
     if (this.#isClosed) return;
     this.#znodes.delete(path);
-    if (path !== this.path) this.#znodes.get(parentOf(path))?.children.delete(path);
+    if (path !== this.path) this.#znodes.get(parentOf(path))?.children?.delete(path);
     this.#events.emit('deleted', known.node, undefined);
   }
 
@@ -461,7 +461,7 @@ export class CuratorCache<T = Uint8Array>
     const known = this.#znodes.get(path);
     if (known === undefined) return;
     yield known.node;
-    for (const child of known.children) yield* this.#from(child);
+    for (const child of known.children ?? []) yield* this.#from(child);
   }
 
   #toKept(node: ChildData<T>): ChildData<T> {
