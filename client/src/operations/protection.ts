@@ -21,7 +21,7 @@ export const toProtectedPath = (path: string, id: string): string =>
 export function randomUuid(random: () => number): string {
   let end = 0;
   for (let at = 0, bits = 0; at < 32; at++) {
-    bits = at % DIGITS_FOR_A_DRAW === 0 ? (random() * 16 ** DIGITS_FOR_A_DRAW) | 0 : bits >> 4;
+    bits = at % DIGITS_FOR_A_DRAW === 0 ? (random() * (1 << (4 * DIGITS_FOR_A_DRAW))) | 0 : bits >> 4;
     const digit = bits & 15;
     if (at === 8 || at === 12 || at === 16 || at === 20) end++;
     // The digits of the version and the variant.

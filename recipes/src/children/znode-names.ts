@@ -12,7 +12,9 @@ const ESCAPED = /[%/\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]/g;
 
 export function toZnodeName(name: string): string {
   if (name === '') return '%';
-  return name.replace(name === '.' || name === '..' ? /\./g : ESCAPED, (unit) => {
+  const escaped = name === '.' || name === '..' ? /\./g : ESCAPED;
+  if (name.search(escaped) < 0) return name;
+  return name.replace(escaped, (unit) => {
     const hex = unit.charCodeAt(0).toString(16).toUpperCase();
     return hex.length > 2 ? `%u${hex}` : `%${hex.padStart(2, '0')}`;
   });

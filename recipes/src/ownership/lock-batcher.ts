@@ -129,7 +129,8 @@ export class LockBatcher {
     for (const { signal, reject } of joins) if (signal.aborted) reject(signal.reason);
     const wanted = joins.filter(({ signal }) => !signal.aborted);
     for (const some of toBatches(this.#client, wanted, JOINS)) {
-      const children = some.flatMap((join) => this.#toChildren(join));
+      const children: Child[] = [];
+      for (const join of some) children.push(...this.#toChildren(join));
       const unknown = children.filter(({ makesFolder, line }) => !makesFolder && !line.hasWaiters);
       const isJoined = mayReadTogether(this.#client, unknown.length);
       const toRead: string[] = [];

@@ -128,7 +128,7 @@ export class LockNodes {
     if (this.#options.isBatched) await turnToStart(this.#client.clock);
     // An earlier caller may have lost its place meanwhile.
     if (!nodes.every(isConfirmed) || LockNode.takePlaces(nodes, mayWait) !== 'taken') return AGAIN;
-    const handles = nodes.flatMap(({ znode }) => znode?.grant() ?? []);
+    const handles = nodes.map(({ znode }) => znode?.grant()).filter((handle) => handle !== undefined);
     if (handles.length < nodes.length) return this.startOver();
     if (!mayWait) for (const node of nodes) noteFree(this.#client, node);
     return handles.every((handle) => handle.isHeld()) ? done(handles) : PAUSE;

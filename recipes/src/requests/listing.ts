@@ -4,6 +4,8 @@ import { type CuratorFramework, hasCode, type ReadOptions, type Stat, type Znode
 /** Options of `getChildren` that accept the longest reply that the protocol can frame. */
 export const ANY_LENGTH = { replyBytesMax: 2 ** 31 - 1 } as const;
 
+type ListOptions = Pick<ReadOptions, 'signal' | 'watcher'>;
+
 export interface Children {
   readonly children: readonly string[];
   /** Of their parent; undefined if that does not exist. */
@@ -13,11 +15,15 @@ export interface Children {
 export const NO_CHILDREN: Children = { children: [], stat: undefined };
 
 /** The children of a znode, and its stat. Rejects with `NoNodeError`, and sets no watch, if it does not exist. */
-export const listExisting = (client: CuratorFramework, path: string, options?: ReadOptions): Promise<ZnodeChildren> =>
-  client.getChildren(path, { ...options, ...ANY_LENGTH, storingStat: true });
+export const listExisting = (
+  client: CuratorFramework,
+  path: string,
+  { signal, watcher }: ListOptions = {},
+): Promise<ZnodeChildren> =>
+  client.getChildren(path, { signal, watcher, replyBytesMax: ANY_LENGTH.replyBytesMax, storingStat: true });
 
 /** Like {@link listExisting}, but a missing znode has no children. */
-export async function listWithStat(client: CuratorFramework, path: string, options?: ReadOptions): Promise<Children> {
+export async function listWithStat(client: CuratorFramework, path: string, options?: ListOptions): Promise<Children> {
   try {
     return await listExisting(client, path, options);
   } catch (error) {
@@ -27,7 +33,7 @@ export async function listWithStat(client: CuratorFramework, path: string, optio
 }
 
 /** Names of the children; none if the path doesn't exist. */
-export async function childrenOf(client: CuratorFramework, path: string, options: ReadOptions = {}): Promise<string[]> {
+export async function childrenOf(client: CuratorFramework, path: string, options?: ListOptions): Promise<string[]> {
   try {
     return (await listExisting(client, path, options)).children;
   } catch (error) {

@@ -6,6 +6,7 @@
  * - It does not return a picked ticket again, until that is put back or held back.
  */
 import type { Next } from '../../waiting/recipe-loop.ts';
+import type { Ticket } from '../store/ticket.ts';
 
 export interface TicketSource {
   /** About how many jobs wait in the whole queue, if one ticket is picked. */
@@ -24,6 +25,8 @@ export interface Picked {
   readonly folder: PickedFolder;
   /** Always a valid ticket. */
   readonly name: string;
+  /** Present if the source has read the name. */
+  readonly ticket?: Ticket;
   /** Somebody has deleted it. */
   isGone: boolean;
 }

@@ -115,7 +115,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
       if (picked !== isolation.suspect) tickets.holdBack(picked);
       return held;
     }
-    const ticket = readTicket(picked.name) as Ticket;
+    const ticket = picked.ticket ?? (readTicket(picked.name) as Ticket);
     return isolation.waitFor(picked, ticket) ?? this.#claim(picked, ticket, place);
   }
 
@@ -221,7 +221,7 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     this.#missed.delete(ticket.id);
     quota.onClaimed();
     const token = lane.sender.zxid;
-    const unread = {
+    const run: Run = {
       layout,
       claim: change.claim,
       isSuperseded: false,
@@ -237,11 +237,12 @@ export class Claimer<T, Result> implements AttemptScope<T> {
     try {
       read = await change.read(this.#reader, this.client.stateChanges !== stateChanges);
     } catch (error) {
-      return this.#refuse(unread, error);
+      return this.#refuse(run, error);
     }
     const waiting = lanes.inTurn(lane);
     if (waiting !== undefined) await waiting;
-    const run = { ...unread, record: read.record, version: read.znode?.stat.version };
+    run.record = read.record;
+    run.version = read.znode?.stat.version;
     return this.#begin(run, read, token, admission, place);
   }
 
@@ -285,17 +286,18 @@ export class Claimer<T, Result> implements AttemptScope<T> {
       const problem = `its worker died or lost its session ${crashes} times (maxCrashes)`;
       return this.#fail(run, new TooManyCrashesError(problem));
     }
-    let content: Omit<Content<T>, 'token'>;
+    let content: Content<T>;
     try {
       content = {
         data: deserialize(store.serializer, path, record.data),
+        token,
         trace: store.serializer.traceOf?.(record.data),
         policy: policyOf(policy, record.options),
       };
     } catch (error) {
       return this.#fail(run, error);
     }
-    const running = new RunningJob<T, Result>(this, run, { ...content, token }, place);
+    const running = new RunningJob<T, Result>(this, run, content, place);
     const { held, ended } = running;
     held.onEnd(() => run.leave(ended));
     this.#running.set(running, held);

@@ -105,8 +105,9 @@ export class OfferedTickets implements TicketSource {
     if (notice.status === 'refused') return this.#end('refused');
     for (const path of notice.offers) {
       const [folder = '', name = ''] = path.split('/');
-      if (readTicket(name) === undefined) return this.#end('refused');
-      const offer = { folder: this.#folderAt(folder), name, isGone: false, number: this.#received++ };
+      const ticket = readTicket(name);
+      if (ticket === undefined) return this.#end('refused');
+      const offer = { folder: this.#folderAt(folder), name, ticket, isGone: false, number: this.#received++ };
       this.#offers.set(offer.number, offer);
       this.#unpicked.push(offer);
     }
