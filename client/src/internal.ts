@@ -45,6 +45,7 @@ export {
   type EventArguments,
   EventSource,
   isPromise,
+  listenTo,
 } from './events/event-source.ts';
 export {
   type EventArgumentsOf,

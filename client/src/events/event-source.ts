@@ -17,11 +17,22 @@ const defaultLogger = debugLogger('zookeeper:listener');
 /** Event name → the arguments of its listeners. */
 export type EventArguments = Record<string, readonly unknown[]>;
 
+/** `on` for a source that no program gets. It spares each wait the record that only `off` needs. */
+export let listenTo: <Events extends EventArgumentsOf<Events>, Name extends keyof Events>(
+  source: EventSource<Events>,
+  name: Name,
+  listener: (...args: Events[Name]) => void,
+) => () => void;
+
 export class EventSource<Events extends EventArgumentsOf<Events>> extends Listenable<Events> {
   readonly #listeners = new Map<PropertyKey, ListenerList<Listener>>();
   readonly #logger: Logger | undefined;
   readonly #report: ((error: unknown) => void) | undefined;
   readonly #names: ReadonlySet<string> | undefined;
+
+  static {
+    listenTo = (source, name, listener) => source.#listen(name, listener);
+  }
 
   /**
    * @param logger logs the errors of listeners; `DEBUG=zookeeper:listener` by default
@@ -40,13 +51,17 @@ export class EventSource<Events extends EventArgumentsOf<Events>> extends Listen
    * harmless.
    */
   on<Name extends PropertyKey>(name: EventName<Events, Name>, listener: ListenerOf<Events, Name>): () => void {
+    return removable(this, name, listener, this.#listen(name, listener));
+  }
+
+  #listen(name: PropertyKey, listener: unknown): () => void {
     if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
     // Node's `events.once` listens for `error` on whatever it is given.
     if (this.#names !== undefined && name !== 'error') checkEventName(name, this.#names, this.on);
     const listeners = this.#listeners.get(name) ?? new ListenerList<Listener>();
     this.#listeners.set(name, listeners);
     const entry = listeners.add(listener as Listener);
-    return removable(this, name, listener, () => entry.remove());
+    return () => void entry.remove();
   }
 
   /** Whether anybody listens. */

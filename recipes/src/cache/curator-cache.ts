@@ -347,7 +347,8 @@ export class CuratorCache<T = Uint8Array>
         if (done || this.#isClosed) return;
         if (change.kind !== 'synced') {
           left.delete(change.path);
-          await this.#apply(change.path, change.node);
+          if (change.node === undefined) this.#remove(change.path);
+          else if (this.#differsFrom(change.node)) this.#put(await this.#toChildData(change.node));
         }
         if (change.kind === 'synced' || (change.kind === 'current' && singleNode)) {
           for (const path of left) this.#remove(path);
@@ -383,12 +384,9 @@ export class CuratorCache<T = Uint8Array>
 
   // The znodes.
 
-  async #apply(path: string, znode: Znode | undefined): Promise<void> {
-    if (znode === undefined) return this.#remove(path);
-    const known = this.get(path)?.stat;
-    if (known !== undefined && !isOtherData(known, znode.stat)) return;
-    const node = await this.#toChildData(znode);
-    this.#put(node);
+  #differsFrom({ path, stat }: Znode): boolean {
+    const known = this.#znodes.get(path)?.node.stat;
+    return known === undefined || isOtherData(known, stat);
   }
 
   async #toChildData({ path, stat, data: stored }: Znode): Promise<ChildData<T>> {

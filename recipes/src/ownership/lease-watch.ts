@@ -3,7 +3,7 @@
  * or its grace ends. They share one timer and one set of listeners, which exist only while something is held.
  */
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { EventSource, getOrCreate, startOwnTimer } from 'zookeeper-client-ts/internal';
+import { EventSource, getOrCreate, listenTo, startOwnTimer } from 'zookeeper-client-ts/internal';
 
 const watches = new WeakMap<CuratorFramework, LeaseWatch>();
 
@@ -44,7 +44,7 @@ export class LeaseWatch {
         client.onGraceCancelled?.(this.#checkAll),
       ];
     }
-    const remove = this.#events.on('doubt', check);
+    const remove = listenTo(this.#events, 'doubt', check);
     this.#startTimer();
     return () => {
       remove();
