@@ -57,7 +57,7 @@ export class EventSource<Events extends EventArgumentsOf<Events>> extends Listen
   #listen(name: PropertyKey, listener: unknown): () => void {
     if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
     // Node's `events.once` listens for `error` on whatever it is given.
-    if (this.#names !== undefined && name !== 'error') checkEventName(name, this.#names, this.on);
+    if (this.#names !== undefined && name !== 'error') checkEventName(name, this.#names, this.#listen);
     const listeners = this.#listeners.get(name) ?? new ListenerList<Listener>();
     this.#listeners.set(name, listeners);
     const entry = listeners.add(listener as Listener);

@@ -15,6 +15,8 @@ import {
   JuteReader,
   JuteWriter,
   KeeperState,
+  type MultiOperation,
+  type MultiResult,
   NO_SESSION,
   OpCode,
   type Operation,
@@ -372,6 +374,14 @@ export class FakeServer {
           watch('child', request);
           return { children: this.#tree.childrenOf(request.path).sort(), stat };
         });
+      case OpCode.multiRead: {
+        const reads = operations.multiRead.request.read(reader);
+        const run = () => {
+          const results = reads.map((read) => this.#readInMulti(read));
+          return (writer: JuteWriter) => operations.multiRead.response.write(writer, results);
+        };
+        return { path: '', run };
+      }
       case OpCode.setData:
         return decoded(operations.setData, ({ path, data, version }) => {
           this.#tree.setData(path, Buffer.from(data ?? []), version);
@@ -418,6 +428,13 @@ export class FakeServer {
       default:
         throw new Error(`the fake server does not know ${opCodeName(type)}`);
     }
+  }
+
+  #readInMulti({ type, request: { path } }: MultiOperation): MultiResult {
+    const znode = this.#tree.find(path);
+    if (znode === undefined) return { type: OpCode.error, err: ErrorCode.NO_NODE };
+    if (type === OpCode.getChildren) return { type, children: this.#tree.childrenOf(path) };
+    return { type: OpCode.getData, data: znode.data, stat: this.#stat(path) };
   }
 
   #create(path: string, data: Buffer, mode: CreateMode, owner: SessionId): string {

@@ -7,7 +7,7 @@
  * - A wrong size costs only that request. Its reply is refused or skipped, and its znodes are read one by one.
  * - A round ends only when all its requests have. One that kept running could set a watch that is never removed.
  */
-import { OpCode, parentOf, type Stat } from 'zookeeper-protocol-ts';
+import { OpCode, type Stat } from 'zookeeper-protocol-ts';
 import type { FrameLimits } from '../connection/frame-limits.ts';
 import { hasCode, type NoAuthError } from '../errors.ts';
 import { isTransient } from '../failure-table.ts';
@@ -32,6 +32,7 @@ const SIBLINGS_MIN = 3;
 
 export interface WantedZnode {
   readonly path: string;
+  readonly parent: string;
   /** Whether its children are wanted too. */
   readonly lists: boolean;
   /** The size of its data, unless it is new or an event has changed it. */
@@ -90,8 +91,7 @@ export class TreeReader {
     const largest = new Map<string, number>();
     const lists: Read[] = [];
     const toRead = (znode: Wanted): Read => {
-      const { path } = znode;
-      const parent = parentOf(path);
+      const { path, parent } = znode;
       const onResult: Read['onResult'] = (result) => {
         if (result?.kind !== 'getData') return onFound(znode, this.#toAbsent(path, result));
         const { data, stat } = result;
@@ -117,8 +117,7 @@ export class TreeReader {
   /** Learns the size of one child of each parent that the last round did not meet. */
   async #askForSizes({ zk }: ReadPass, znodes: readonly WantedZnode[]): Promise<void> {
     const unknown = new Map<string, { readonly path: string; readonly count: number }>();
-    for (const { path, dataBytes } of znodes) {
-      const parent = parentOf(path);
+    for (const { path, parent, dataBytes } of znodes) {
       if (dataBytes === undefined && !this.#largest.has(parent))
         unknown.set(parent, { path, count: (unknown.get(parent)?.count ?? 0) + 1 });
     }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode, EventType, KeeperState } from 'zookeeper-protocol-ts';
-import { NoAuthError } from '../errors.ts';
+import { NoAuthError, NoNodeError } from '../errors.ts';
 import { ITEM_BYTES, STALE_PATHS_BYTES_MAX } from '../limits.ts';
 import type { FakeServer } from '../operations/fake-server.fixture.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -47,8 +47,9 @@ describe('a tree that changes faster than it is read', () => {
     const { client } = await started();
     const view = new TreeView(client.watchScope, { server: '/a', user: '/a' });
     const reads: string[] = [];
-    const stat = { czxid: 1n, mzxid: 1n };
+    const stat = { czxid: 1n, mzxid: 1n, numChildren: 1 };
     const zk = {
+      offers: () => false,
       getData: async (path: string) => {
         reads.push(path);
         return { data: Buffer.alloc(0), stat };
@@ -91,6 +92,34 @@ describe('a tree that changes faster than it is read', () => {
       expect(await readAll()).toHaveLength(6000);
     }
   });
+});
+
+it('a tree finds a child whose events came before those of its recreated parent', async () => {
+  const { client } = await started();
+  const view = new TreeView(client.watchScope, { server: '/a', user: '/a' });
+  const there = new Set(['/a']);
+  const zk = {
+    getData: async (path: string) => {
+      if (!there.has(path)) throw new NoNodeError(path);
+      return { data: Buffer.alloc(0), stat: { czxid: 1n, mzxid: 1n, numChildren: 0 } };
+    },
+  };
+  const read = () => view.read({ zk: zk as unknown as ZooKeeper, watcher: undefined });
+  const tell = (type: EventType, ...paths: string[]) => {
+    for (const path of paths) view.onEvent({ type, path, state: KeeperState.SyncConnected });
+  };
+  await read();
+  tell(EventType.NodeCreated, '/a/b');
+  const reading = read();
+  tell(EventType.NodeCreated, '/a/b/c');
+  tell(EventType.NodeDeleted, '/a/b/c', '/a/b');
+  await reading;
+  there.add('/a/b').add('/a/b/c');
+  tell(EventType.NodeCreated, '/a/b', '/a/b/c');
+  while (view.isStale) await read();
+  const told: string[] = [];
+  for (let change = view.take(); change !== undefined; change = view.take()) told.push(change.path);
+  expect(told).toEqual(['/a', '/a/b', '/a/b/c', '/a']);
 });
 
 const kinds = [

@@ -175,8 +175,14 @@ export class TreeView implements WatchView<TreeChange> {
     await this.#reader.read(pass, round, this.#onRead);
     const { decode } = pass;
     if (decode !== undefined) await Promise.all(round.map((reading) => this.#decode(reading, decode)));
+    const orphans: Reading[] = [];
     for (const isDue of STEPS) {
-      for (const reading of round) if (reading.found && isDue(reading.found)) this.#apply(reading, reading.found);
+      for (const reading of round)
+        if (reading.found && isDue(reading.found)) this.#apply(reading, reading.found, orphans);
+    }
+    // The read of a parent that an event has named lists nothing, so a child that was read before it must follow it.
+    for (const { path, parent } of orphans) {
+      if (this.#known.has(parent) || this.#stale.has(parent)) this.#markStale(path, { events: 0, rescan: true });
     }
     if (this.#stale.size > 0 || this.#isSynced) return;
     this.#isSynced = true;
@@ -252,7 +258,7 @@ export class TreeView implements WatchView<TreeChange> {
     const { events } = stale;
     const lists = !isContinuous && this.#isTraversed(path);
     const dataBytes = events === 0 ? this.#known.get(path)?.znode.stat.dataLength : undefined;
-    return { path, lists, dataBytes, events, isContinuous, rescan, found: undefined };
+    return { path, parent: parentOf(path), lists, dataBytes, events, isContinuous, rescan, found: undefined };
   }
 
   readonly #onRead = (reading: Reading, found: FoundZnode): void => {
@@ -269,12 +275,11 @@ export class TreeView implements WatchView<TreeChange> {
     if (found?.kind === 'there') reading.found = { ...found, data: await decode(this.#toUser(path), found.data) };
   }
 
-  #apply(reading: Reading, found: FoundZnode): void {
+  #apply(reading: Reading, found: FoundZnode, orphans: Reading[]): void {
     const { path, rescan } = reading;
     if (found.kind === 'missing') return this.#onMissing(path, reading);
-    const parent = path === this.path ? undefined : this.#known.get(parentOf(path));
-    // Its parent's own read will find it, if it is still there.
-    if (path !== this.path && parent === undefined) return;
+    const parent = path === this.path ? undefined : this.#known.get(reading.parent);
+    if (path !== this.path && parent === undefined) return void orphans.push(reading);
     if (found.kind === 'refused') return this.#onRefused(path, found.error);
     this.#onFound(path, new Znode(this.#toUser(path), found), parent, reading);
     if (found.children !== undefined) this.#onChildren(path, { names: found.children, rescan });

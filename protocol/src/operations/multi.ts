@@ -133,8 +133,10 @@ export const multiResponse: Codec<readonly MultiResult[]> = headed(
         return { type };
       case OpCode.setData:
         return { type, stat: stat.read(reader) };
-      case OpCode.getData:
-        return { type, ...getDataResponse.read(reader) };
+      case OpCode.getData: {
+        const found = getDataResponse.read(reader);
+        return { type, data: found.data, stat: found.stat };
+      }
       case OpCode.getChildren:
         return { type, ...getChildrenResponse.read(reader) };
       case OpCode.error:

@@ -14,6 +14,7 @@ import {
   toZxid,
   WatcherType,
 } from 'zookeeper-protocol-ts';
+import { limitedMultiRead } from 'zookeeper-protocol-ts/internal';
 import { DataTree } from '../tree/data-tree.ts';
 import { WatchTable } from '../watch/watch-table.ts';
 import { read } from './read.ts';
@@ -127,6 +128,19 @@ describe('a read', () => {
       { type: OpCode.error, err: ErrorCode.NO_NODE },
     ]);
     expect(watched).toEqual([]);
+  });
+
+  it.each([
+    [7, ErrorCode.MARSHALLING_ERROR],
+    [8, ErrorCode.OK],
+    [0, ErrorCode.OK],
+  ])('of 8 bytes at a time, for a client that accepts %i, is answered with the code %i', (limit, code) => {
+    const bytes = new JuteWriter();
+    const each = { type: OpCode.getData, request: { path: '/a', watch: false } };
+    limitedMultiRead(limit).request.write(bytes, [each, each]);
+    const body = new JuteReader(bytes.take());
+    const request = { origin: stranger, sessionId: SESSION, xid: toXid(1), type: OpCode.multiRead, body, arrivedAt: 0 };
+    expect(read(request, newTree(), new WatchTable<typeof stranger>(), new JuteWriter())).toBe(code);
   });
 
   it('that can not be read itself is answered with the code for that', () => {

@@ -7,7 +7,10 @@ import { ClientWorld, type ClientWorldOptions } from '../client/client-world.fix
 import type { MessageFault } from '../simulator/message-faults.ts';
 
 export interface ConnectedOptions
-  extends Pick<ClientWorldOptions, 'zookeeperCompatibility' | 'logger' | 'hasOffers' | 'connectionStateErrorPolicy'> {
+  extends Pick<
+    ClientWorldOptions,
+    'seed' | 'zookeeperCompatibility' | 'logger' | 'hasOffers' | 'connectionStateErrorPolicy'
+  > {
   /** What goes wrong for the first client. More may be added while it runs. */
   readonly faults?: readonly MessageFault[];
   /** Of the first client. Default: one that is patient enough for any fault. */
