@@ -8,7 +8,11 @@ const BAR_LENGTH_MAX = 540;
 
 /** Each pair of bars has its own scale, because the rates differ a thousandfold. */
 export function drawChart(page: string): string {
-  const [, , ...lines] = /(^\|.*\n)+/m.exec(page.slice(page.indexOf('speed.svg')))?.[0].trim().split('\n') ?? [];
+  const [, , ...lines] =
+    /(^\|.*\n)+/m
+      .exec(page.slice(page.indexOf('speed.svg')))?.[0]
+      .trim()
+      .split('\n') ?? [];
   const pairs = lines.map((line, index) => {
     const [, measure, ours = '', peer = '', theirs = ''] = line.split('|').map((cell) => cell.trim());
     const numberIn = (cell: string): number => Number(cell.replaceAll(',', ''));

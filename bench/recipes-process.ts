@@ -107,8 +107,8 @@ async function changeMs(path: string): Promise<number> {
   return median(took.slice(1000));
 }
 
-async function loadMs(): Promise<number> {
-  await using cache = new CuratorCache(second, tree);
+async function loadMs(smallValues: boolean): Promise<number> {
+  await using cache = new CuratorCache(second, tree, { smallValues });
   return await timeMs(() => cache.start());
 }
 
@@ -122,6 +122,8 @@ say('a queue, one consumer, per second', await itemsPerSecond([first], `${root}/
 say('a queue, eight consumers, per second', await itemsPerSecond(all, `${root}/q8`));
 say('from put to the consumer, ms', await deliveryMs(`${root}/q`));
 say('from a write to the subscriber, ms', await changeMs(`${root}/value`));
-await loadMs();
-say('a cache loads 20,000 znodes, ms', await loadMs());
+await loadMs(false);
+say('a cache loads 20,000 znodes, ms', await loadMs(false));
+await loadMs(true);
+say('the same with smallValues, ms', await loadMs(true));
 await Promise.all(all.map((client) => client.close()));

@@ -25,6 +25,12 @@ export interface WatchStreamOptions {
    * `node` has data.
    */
   readonly keepData?: boolean | undefined;
+  /**
+   * With `recursive`: your promise that the tree's values have at most a few KB each. Apache's servers are then asked for 32
+   * znodes at a time, as ours always are, so the first read is several times faster. False by default, because Apache's
+   * server needs memory for each whole reply: many clients that read large values this way can exhaust its heap.
+   */
+  readonly smallValues?: boolean | undefined;
   /** Decompresses the data. Defaults to the client's compression setting. */
   readonly decompressed?: boolean | undefined;
   /** Aborting ends the loop with the signal's reason. */
@@ -35,14 +41,14 @@ export interface WatchStreamOptions {
 export function watchChanges(
   scope: WatchScope,
   path: string,
-  { recursive = false, selector, keepData, decompressed, signal }: WatchStreamOptions,
+  { recursive = false, selector, keepData, smallValues, decompressed, signal }: WatchStreamOptions,
 ): AsyncIterable<TreeChange> {
   checkSignal(signal);
   checkSelector(selector);
   const at = toWatchedPath(scope, path);
   const read = withDecompressed(scope, decompressed);
   return recursive
-    ? new ChangeStream(read, () => new TreeView(read, at, { selector, keepData }), { signal })
+    ? new ChangeStream(read, () => new TreeView(read, at, { selector, keepData, smallValues }), { signal })
     : new ChangeStream<TreeChange>(read, () => new ZnodeView(at, dataAspect), { signal });
 }
 

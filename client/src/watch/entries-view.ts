@@ -23,11 +23,11 @@ export class EntriesView implements WatchView<ReadonlyMap<string, Znode>> {
   /** Whether the list differs from the last emitted one. The first list is emitted even if it is empty. */
   #hasChanged = true;
 
-  constructor(scope: WatchScope, path: WatchedPath) {
+  constructor(scope: WatchScope, path: WatchedPath, smallValues?: boolean) {
     const selector: TreeSelector = { traverseChildren: (at) => at === path.user, acceptChild: () => true };
     this.path = path.server;
     this.#root = path.user;
-    this.#tree = new TreeView(scope, path, { selector });
+    this.#tree = new TreeView(scope, path, { selector, smallValues });
   }
 
   get isStale(): boolean {

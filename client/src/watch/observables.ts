@@ -63,10 +63,18 @@ export interface WatchedZnode {
   readonly tree$: Observable<TreeChange>;
 }
 
-/** As for `client.watch`: `selector` and `keepData` are for `tree$`, `decompressed` for all streams with data. */
-export type WatchedZnodeOptions = Pick<WatchStreamOptions, 'selector' | 'keepData' | 'decompressed'>;
+/**
+ * As for `client.watch`: `selector` and `keepData` are for `tree$`, `smallValues` also for `entries$`, and `decompressed`
+ * for all streams with data.
+ */
+export type WatchedZnodeOptions = Pick<WatchStreamOptions, 'selector' | 'keepData' | 'smallValues' | 'decompressed'>;
 
-const OPTIONS = optionNames<keyof WatchedZnodeOptions>({ selector: true, keepData: 'flag', decompressed: 'flag' });
+const OPTIONS = optionNames<keyof WatchedZnodeOptions>({
+  selector: true,
+  keepData: 'flag',
+  smallValues: 'flag',
+  decompressed: 'flag',
+});
 const VALUES_OPTIONS = optionNames<'default'>({ default: true });
 
 /** A `CuratorFramework`, as far as it is needed here. */
@@ -80,7 +88,7 @@ export interface WatchingClient {
  */
 export function watch(client: WatchingClient, path: string, options: WatchedZnodeOptions = {}): WatchedZnode {
   checkOptions('watch(client, path, options)', options, OPTIONS);
-  const { selector, keepData, decompressed } = options;
+  const { selector, keepData, smallValues, decompressed } = options;
   checkSelector(selector);
   const scope = withDecompressed(scopeOf(client), decompressed);
   const at = toWatchedPath(scope, path);
@@ -96,8 +104,8 @@ export function watch(client: WatchingClient, path: string, options: WatchedZnod
     },
     exists$: toObservable(scope, () => new ZnodeView(at, existenceAspect)),
     children$: toObservable(scope, () => new ZnodeView(at, childrenAspect)),
-    entries$: toObservable(scope, () => new EntriesView(scope, at)),
-    tree$: toObservable(scope, () => new TreeView(scope, at, { selector, keepData })),
+    entries$: toObservable(scope, () => new EntriesView(scope, at, smallValues)),
+    tree$: toObservable(scope, () => new TreeView(scope, at, { selector, keepData, smallValues })),
   };
 }
 

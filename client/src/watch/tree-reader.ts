@@ -3,11 +3,13 @@
  * joins small reads into a multiRead.
  *
  * What must always hold:
- * - A znode may be large, so reads are joined only where a size is known: the znode's own, or that of its siblings.
- * - A wrong size costs only that request. Its reply is refused or skipped, and its znodes are read one by one.
+ * - Apache's server builds each reply whole, for each client, and large ones would exhaust its heap. So a znode of unknown
+ *   size joins a batch only if the server obeys a limit for the reply, or the program has promised small values.
+ * - What a batch does not answer is read alone.
  * - A round ends only when all its requests have. One that kept running could set a watch that is never removed.
  */
 import { OpCode, type Stat } from 'zookeeper-protocol-ts';
+import { NO_ROOM } from 'zookeeper-protocol-ts/internal';
 import type { FrameLimits } from '../connection/frame-limits.ts';
 import { hasCode, type NoAuthError } from '../errors.ts';
 import { isTransient } from '../failure-table.ts';
@@ -19,23 +21,21 @@ import { toContent } from './write-mark.ts';
 /** How many znodes are under way at a time. */
 export const ROUND_ZNODES_MAX = 64;
 
-/** Apache's server builds a reply whole, also if every size was wrong. A round with fewer znodes is read one by one. */
-const BATCH_READS_MAX = 16;
-/** The share of the longest reply that a batch is expected to fill. */
-const BATCH_SHARE = 1 / 4;
-/** A stat, and the header of a record. */
-const ENVELOPE_BYTES = 100;
+/** Fewer reads are sent one by one. */
+const JOINED_READS_MIN = 16;
+const BATCH_READS_MAX = 32;
+/** A larger read, with its path, would gain little from a batch. */
+const SMALL_BYTES = 4096;
 /** What the name of a child is expected to take. */
 const NAME_BYTES = 64;
-/** To ask for the size of fewer siblings would save no request. */
-const SIBLINGS_MIN = 3;
+/** To ask whether the server obeys a limit. There is no such znode. */
+const PROBE: readonly MultiReadOperation[] = [{ kind: 'getData', path: '/zookeeper/limits' }];
 
 export interface WantedZnode {
   readonly path: string;
-  readonly parent: string;
   /** Whether its children are wanted too. */
   readonly lists: boolean;
-  /** The size of its data, unless it is new or an event has changed it. */
+  /** The size of its data at the last read. Undefined for a new znode, and Infinity for one that must be read alone. */
   readonly dataBytes: number | undefined;
 }
 
@@ -51,29 +51,44 @@ export type FoundZnode =
     };
 
 interface Read extends MultiReadOperation {
-  /** About how long its data or its list is. Infinity if that is unknown. */
+  /** About how long its data or its list is. */
   readonly bytes: number;
   /** Receives undefined for a missing znode. */
   readonly onResult: (result: MultiReadResult | undefined) => void;
 }
 
-const MISSING: FoundZnode = { kind: 'missing' };
+export const MISSING: FoundZnode = { kind: 'missing' };
 const NO_CHILDREN: readonly string[] = [];
+
+const isSmall = ({ path, bytes }: Read): boolean => path.length + bytes <= SMALL_BYTES;
+
+const isBeyondLimit = (result: MultiReadResult | undefined): boolean =>
+  result?.kind === 'error' && hasCode(result.error, 'MARSHALLING_ERROR');
 
 export class TreeReader {
   readonly #root: string;
-  readonly #replyBytesMax: number;
-  readonly #batchBytesMax: number;
-  /** Parent → the largest data among its children of the last round. Siblings are read one after the other. */
-  #largest = new Map<string, number>();
+  readonly #hasSmallValues: boolean;
+  readonly #batchReadsMax: number;
+  /** Undefined until the present server was asked. */
+  #obeysLimit: boolean | undefined;
+  /** Among large values, a batch would only cost a round trip. */
+  #wasLastRoundSmall = true;
 
   constructor(
     root: string,
     { requestBytesMax, replyBytesMax }: Pick<FrameLimits, 'requestBytesMax' | 'replyBytesMax'>,
+    hasSmallValues: boolean,
   ) {
     this.#root = root;
-    this.#replyBytesMax = replyBytesMax;
-    this.#batchBytesMax = BATCH_SHARE * Math.min(requestBytesMax, replyBytesMax);
+    this.#hasSmallValues = hasSmallValues;
+    // The other half of a frame is for headers and stats.
+    const fitting = Math.floor(Math.min(requestBytesMax, replyBytesMax) / 2 / SMALL_BYTES);
+    this.#batchReadsMax = Math.min(fitting, BATCH_READS_MAX);
+  }
+
+  /** The next round may go to another server. */
+  onContactLost(): void {
+    this.#obeysLimit = undefined;
   }
 
   /**
@@ -85,17 +100,15 @@ export class TreeReader {
     znodes: readonly Wanted[],
     onFound: (znode: Wanted, found: FoundZnode) => void,
   ): Promise<void> {
-    const joins = pass.watcher === undefined && znodes.length >= BATCH_READS_MAX && pass.zk.offers(OpCode.multiRead);
-    // Only a full round is worth the round trip.
-    if (joins && znodes.length === ROUND_ZNODES_MAX) await this.#askForSizes(pass, znodes);
-    const largest = new Map<string, number>();
+    const newBytes = (this.#hasSmallValues || this.#obeysLimit) && this.#wasLastRoundSmall ? 0 : Infinity;
     const lists: Read[] = [];
+    let readBytes = 0;
     const toRead = (znode: Wanted): Read => {
-      const { path, parent } = znode;
+      const { path } = znode;
       const onResult: Read['onResult'] = (result) => {
         if (result?.kind !== 'getData') return onFound(znode, this.#toAbsent(path, result));
         const { data, stat } = result;
-        largest.set(parent, Math.max(largest.get(parent) ?? 0, data.length));
+        readBytes += data.length;
         if (!znode.lists) return onFound(znode, { kind: 'there', data, stat, children: undefined });
         // Without a persistent watch, only the list's own watch reports a first child.
         if (stat.numChildren === 0 && pass.watcher === undefined)
@@ -106,76 +119,52 @@ export class TreeReader {
         };
         lists.push({ kind: 'getChildren', path, bytes: stat.numChildren * NAME_BYTES, onResult: onList });
       };
-      return { kind: 'getData', path, bytes: znode.dataBytes ?? this.#largest.get(parent) ?? Infinity, onResult };
+      return { kind: 'getData', path, bytes: znode.dataBytes ?? newBytes, onResult };
     };
-    const send = (reads: readonly Read[]) => (joins ? this.#readJoined(pass, reads) : this.#readEach(pass, reads));
-    await send(znodes.map(toRead));
-    this.#largest = largest;
-    if (lists.length > 0) await send(lists);
+    const calls = this.#send(pass, znodes.map(toRead));
+    if (this.#isWorthProbing(pass, znodes)) calls.push(this.#probe(pass));
+    await allOf(calls);
+    this.#wasLastRoundSmall = readBytes <= ROUND_ZNODES_MAX * SMALL_BYTES;
+    if (lists.length > 0) await allOf(this.#send(pass, lists));
   }
 
-  /** Learns the size of one child of each parent that the last round did not meet. */
-  async #askForSizes({ zk }: ReadPass, znodes: readonly WantedZnode[]): Promise<void> {
-    const unknown = new Map<string, { readonly path: string; readonly count: number }>();
-    for (const { path, parent, dataBytes } of znodes) {
-      if (dataBytes === undefined && !this.#largest.has(parent))
-        unknown.set(parent, { path, count: (unknown.get(parent)?.count ?? 0) + 1 });
-    }
-    const ask = async (parent: string, path: string): Promise<void> => {
-      try {
-        const stat = await zk.exists(path);
-        if (stat !== undefined) this.#largest.set(parent, stat.dataLength);
-      } catch (error) {
-        if (!hasCode(error, 'NO_AUTH')) throw error;
-      }
-    };
-    const asked = [...unknown].filter(([, { count }]) => count >= SIBLINGS_MIN);
-    await allOf(asked.map(([parent, { path }]) => ask(parent, path)));
+  #mayJoin({ zk, watcher }: ReadPass, count: number): boolean {
+    return count >= JOINED_READS_MIN && this.#batchReadsMax > 1 && watcher === undefined && zk.offers(OpCode.multiRead);
   }
 
-  #readJoined(pass: ReadPass, reads: readonly Read[]): Promise<void> {
-    const batches = this.#toBatches(reads).map((batch) => this.#readBatch(pass, batch));
+  #isWorthProbing(pass: ReadPass, znodes: readonly WantedZnode[]): boolean {
+    // After a round that is not full, little is left to read.
+    if (this.#obeysLimit !== undefined || this.#hasSmallValues || znodes.length < ROUND_ZNODES_MAX) return false;
+    return this.#mayJoin(pass, znodes.filter(({ dataBytes }) => dataBytes === undefined).length);
+  }
+
+  async #probe(pass: ReadPass): Promise<void> {
+    const results = await tryTogether(pass, PROBE, NO_ROOM);
+    this.#obeysLimit = isBeyondLimit(results?.[0]);
+  }
+
+  #send(pass: ReadPass, reads: readonly Read[]): Promise<void>[] {
+    const small = reads.filter(isSmall);
+    if (!this.#mayJoin(pass, small.length)) return reads.map((read) => this.#readAlone(pass, read));
+    const calls = reads.filter((read) => !isSmall(read)).map((read) => this.#readAlone(pass, read));
+    for (let at = 0; at < small.length; at += this.#batchReadsMax)
+      calls.push(this.#readBatch(pass, small.slice(at, at + this.#batchReadsMax)));
     // The server then works while the program handles the changes of the last round.
     pass.zk.sendNow();
-    return allOf(batches);
-  }
-
-  /** A read that exceeds a batch goes alone. */
-  #toBatches(reads: readonly Read[]): Read[][] {
-    const batches: Read[][] = [];
-    let batch: Read[] = [];
-    let room = 0;
-    for (const read of reads) {
-      const bytes = ENVELOPE_BYTES + read.path.length + read.bytes;
-      if (bytes > room || batch.length === BATCH_READS_MAX) {
-        batch = [];
-        batches.push(batch);
-        room = this.#batchBytesMax;
-      }
-      batch.push(read);
-      room -= bytes;
-    }
-    return batches;
+    return calls;
   }
 
   async #readBatch(pass: ReadPass, reads: readonly Read[]): Promise<void> {
-    if (reads.length === 1) return this.#readEach(pass, reads);
-    let results: readonly MultiReadResult[];
-    try {
-      results = await pass.zk.multiRead(reads, { [REPLY_LIMIT]: this.#replyBytesMax });
-    } catch (error) {
-      if (isTransient(error)) throw error;
-      // An error that lasts comes again, and then names its znode.
-      return this.#readEach(pass, reads);
+    const results = await tryTogether(pass, reads, this.#batchReadsMax * SMALL_BYTES);
+    const unanswered: Read[] = [];
+    for (const [index, read] of reads.entries()) {
+      if (results === undefined || isBeyondLimit(results[index])) unanswered.push(read);
+      else read.onResult(results[index]);
     }
-    for (const [index, read] of reads.entries()) read.onResult(results[index]);
+    if (unanswered.length > 0) await allOf(unanswered.map((read) => this.#readAlone(pass, read)));
   }
 
-  #readEach(pass: ReadPass, reads: readonly Read[]): Promise<void> {
-    return allOf(reads.map((read) => this.#readOne(pass, read)));
-  }
-
-  async #readOne(pass: ReadPass, { kind, path, onResult }: Read): Promise<void> {
+  async #readAlone(pass: ReadPass, { kind, path, onResult }: Read): Promise<void> {
     const { zk, watcher } = pass;
     try {
       if (kind === 'getChildren')
@@ -183,7 +172,7 @@ export class TreeReader {
       // Only the root needs a watch for its creation. Other znodes are found through their parents.
       const read = () => zk.getData(path, { watcher });
       const found = await readUnlessMissing(pass, path, { read, awaitsCreation: path === this.#root });
-      onResult(found && { kind, ...found });
+      onResult(found && { kind, data: found.data, stat: found.stat });
     } catch (error) {
       if (!hasCode(error, 'NO_NODE', 'NO_AUTH')) throw error;
       onResult({ kind: 'error', error });
@@ -195,6 +184,20 @@ export class TreeReader {
     const { error } = result;
     if (hasCode<NoAuthError>(error, 'NO_AUTH') && path !== this.#root) return { kind: 'refused', error };
     throw error;
+  }
+}
+
+/** Undefined if it is refused, or its reply is too long. An error that lasts comes again with a single read. */
+async function tryTogether(
+  { zk }: ReadPass,
+  reads: readonly MultiReadOperation[],
+  bytesMax: number,
+): Promise<MultiReadResult[] | undefined> {
+  try {
+    return await zk.multiRead(reads, { [REPLY_LIMIT]: bytesMax });
+  } catch (error) {
+    if (isTransient(error)) throw error;
+    return undefined;
   }
 }
 

@@ -18,7 +18,7 @@ import { checkMethods } from '../check-methods.ts';
 import type { NoAuthError } from '../errors.ts';
 import { ITEM_BYTES, STALE_PATHS_BYTES_MAX } from '../limits.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
-import { type FoundZnode, ROUND_ZNODES_MAX, TreeReader, type WantedZnode } from './tree-reader.ts';
+import { type FoundZnode, MISSING, ROUND_ZNODES_MAX, TreeReader, type WantedZnode } from './tree-reader.ts';
 import type { WatchScope } from './watch-stream.ts';
 import type { Decode, ReadPass, WatchView } from './watch-view.ts';
 import { isWriteMark } from './write-mark.ts';
@@ -41,6 +41,7 @@ export interface TreeSelector {
 export interface TreeViewOptions {
   readonly selector?: TreeSelector | undefined;
   readonly keepData?: boolean | undefined;
+  readonly smallValues?: boolean | undefined;
 }
 
 /** @throws InvalidArgumentError if a method of it is missing */
@@ -77,10 +78,14 @@ interface Cause {
 /** One path in a round of reads. */
 interface Reading extends WantedZnode, Cause {
   readonly rescan: boolean;
-  found: FoundZnode | undefined;
+  /** Set when its last reply arrives. */
+  found: FoundZnode;
 }
 
-/** The order of a round's changes: what is gone, then what had no list to wait for, then the rest. */
+/** Whether only an event has named the path. It is then read alone, and applied when its reply arrives. */
+const isNamed = ({ rescan, lists }: Pick<Reading, 'rescan' | 'lists'>): boolean => !rescan && !lists;
+
+/** Batches must not change the order of the other paths. It is that in which single reads end. */
 const STEPS: readonly ((found: FoundZnode) => boolean)[] = [
   (found) => found.kind !== 'there',
   (found) => found.kind === 'there' && found.children === undefined,
@@ -119,11 +124,11 @@ export class TreeView implements WatchView<TreeChange> {
   constructor(
     scope: WatchScope,
     { server }: WatchedPath,
-    { selector = WHOLE_TREE, keepData = true }: TreeViewOptions = {},
+    { selector = WHOLE_TREE, keepData = true, smallValues = false }: TreeViewOptions = {},
   ) {
     this.path = server;
     this.#scope = scope;
-    this.#reader = new TreeReader(server, scope.connection.frameLimitsAt(''));
+    this.#reader = new TreeReader(server, scope.connection.frameLimitsAt(''), smallValues);
     this.#selector = selector;
     this.#keepsData = keepData;
     this.#stale.set(server, { events: 0, rescan: true });
@@ -160,6 +165,7 @@ export class TreeView implements WatchView<TreeChange> {
 
   onContactLost(): void {
     this.#isSynced = false;
+    this.#reader.onContactLost();
     this.#stale.clear();
     this.#namedBytes = 0;
     this.#markStale(this.path, { events: 0, rescan: true });
@@ -172,18 +178,7 @@ export class TreeView implements WatchView<TreeChange> {
       if (!stale.rescan) this.#namedBytes -= bytesOf(path);
       if (round.push(this.#toReading(pass, path, stale)) === ROUND_ZNODES_MAX) break;
     }
-    await this.#reader.read(pass, round, this.#onRead);
-    const { decode } = pass;
-    if (decode !== undefined) await Promise.all(round.map((reading) => this.#decode(reading, decode)));
-    const orphans: Reading[] = [];
-    for (const isDue of STEPS) {
-      for (const reading of round)
-        if (reading.found && isDue(reading.found)) this.#apply(reading, reading.found, orphans);
-    }
-    // The read of a parent that an event has named lists nothing, so a child that was read before it must follow it.
-    for (const { path, parent } of orphans) {
-      if (this.#known.has(parent) || this.#stale.has(parent)) this.#markStale(path, { events: 0, rescan: true });
-    }
+    await this.#readRound(pass, round);
     if (this.#stale.size > 0 || this.#isSynced) return;
     this.#isSynced = true;
     this.#isSyncedDue = true;
@@ -257,29 +252,59 @@ export class TreeView implements WatchView<TreeChange> {
     if (watcher !== undefined) this.#oneShotPaths.add(path);
     const { events } = stale;
     const lists = !isContinuous && this.#isTraversed(path);
-    const dataBytes = events === 0 ? this.#known.get(path)?.znode.stat.dataLength : undefined;
-    return { path, parent: parentOf(path), lists, dataBytes, events, isContinuous, rescan, found: undefined };
+    const known = this.#known.get(path)?.znode;
+    const dataBytes = events > 0 || isNamed({ rescan, lists }) ? Infinity : known?.stat.dataLength;
+    return { path, lists, dataBytes, events, isContinuous, rescan, found: MISSING };
   }
 
-  readonly #onRead = (reading: Reading, found: FoundZnode): void => {
+  async #readRound(pass: ReadPass, round: readonly Reading[]): Promise<void> {
+    const { decode } = pass;
+    const orphans: string[] = [];
+    const applyNamed = async (reading: Reading): Promise<void> => {
+      if (reading.found.kind === 'there') await (decode && this.#decode(reading, decode));
+      this.#apply(reading, orphans);
+    };
+    const applying: Promise<void>[] = [];
+    try {
+      await this.#reader.read(pass, round, (reading, found) => {
+        this.#onRead(reading, found);
+        if (isNamed(reading)) applying.push(applyNamed(reading));
+      });
+    } finally {
+      await Promise.all(applying);
+    }
+    const rest = round.filter((reading) => !isNamed(reading));
+    if (decode !== undefined) await Promise.all(rest.map((reading) => this.#decode(reading, decode)));
+    for (const isDue of STEPS) {
+      for (const reading of rest) if (isDue(reading.found)) this.#apply(reading, orphans);
+    }
+    // The read of a parent that an event has named lists nothing, so a child that was read before it must follow it.
+    for (const path of orphans) {
+      const parent = parentOf(path);
+      if (this.#known.has(parent) || this.#stale.has(parent)) this.#markStale(path, { events: 0, rescan: true });
+    }
+  }
+
+  #onRead(reading: Reading, found: FoundZnode): void {
     reading.found = found;
     // The replies already reflect the events that arrived during the reads.
     const meanwhile = this.#stale.get(reading.path);
     if (meanwhile === undefined) return;
     reading.events += meanwhile.events;
     meanwhile.events = 0;
-  };
+  }
 
   async #decode(reading: Reading, decode: Decode): Promise<void> {
     const { path, found } = reading;
-    if (found?.kind === 'there') reading.found = { ...found, data: await decode(this.#toUser(path), found.data) };
+    if (found.kind === 'there') reading.found = { ...found, data: await decode(this.#toUser(path), found.data) };
   }
 
-  #apply(reading: Reading, found: FoundZnode, orphans: Reading[]): void {
-    const { path, rescan } = reading;
+  /** @param orphans receives the path if its parent is not known */
+  #apply(reading: Reading, orphans: string[]): void {
+    const { path, rescan, found } = reading;
     if (found.kind === 'missing') return this.#onMissing(path, reading);
-    const parent = path === this.path ? undefined : this.#known.get(reading.parent);
-    if (path !== this.path && parent === undefined) return void orphans.push(reading);
+    const parent = path === this.path ? undefined : this.#known.get(parentOf(path));
+    if (path !== this.path && parent === undefined) return void orphans.push(path);
     if (found.kind === 'refused') return this.#onRefused(path, found.error);
     this.#onFound(path, new Znode(this.#toUser(path), found), parent, reading);
     if (found.children !== undefined) this.#onChildren(path, { names: found.children, rescan });

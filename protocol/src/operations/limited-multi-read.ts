@@ -1,31 +1,34 @@
 /**
- * Our client may append one number to a multiRead: the length of the longest reply that it would not skip. Our server
- * then refuses a longer result, and spends no memory on it. Apache's servers and our older ones don't read that far.
+ * Our client may append one number to a multiRead: the most bytes of data and names that it wants. Our server answers
+ * each read that would exceed them with {@link BEYOND_LIMIT}. Apache's servers and our older ones don't read that far.
  */
+import { ErrorCode } from '../error-code.ts';
 import type { JuteReader } from '../jute/reader.ts';
 import { OpCode } from '../op-code.ts';
 import type { Operation } from '../operations.ts';
 import { type MultiOperation, type MultiResult, multiRequest, multiResponse } from './multi.ts';
 
+/** No other server gives this code to one read of a multiRead. */
+export const BEYOND_LIMIT = ErrorCode.MARSHALLING_ERROR;
+
+/** Every read exceeds this limit, even that of a missing znode. */
+export const NO_ROOM = -1;
+
 const LIMIT_BYTES = 4;
 
-export const limitedMultiRead = (
-  replyBytesMax: number,
-): Operation<readonly MultiOperation[], readonly MultiResult[]> => ({
+export const limitedMultiRead = (bytesMax: number): Operation<readonly MultiOperation[], readonly MultiResult[]> => ({
   opCode: OpCode.multiRead,
   kind: 'read',
   request: {
     read: multiRequest.read,
     write(writer, reads) {
       multiRequest.write(writer, reads);
-      writer.writeInt(replyBytesMax);
+      writer.writeInt(bytesMax);
     },
   },
   response: multiResponse,
 });
 
-/** Call it after the reads of the request were read. Infinity if no limit follows them. */
-export function readReplyLimit(rest: JuteReader): number {
-  const limit = rest.remaining === LIMIT_BYTES ? rest.readInt() : 0;
-  return limit > 0 ? limit : Infinity;
-}
+/** Call it after the reads of the request were read. Undefined if no limit follows them. */
+export const readReplyLimit = (rest: JuteReader): number | undefined =>
+  rest.remaining === LIMIT_BYTES ? rest.readInt() : undefined;

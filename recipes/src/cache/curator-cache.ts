@@ -71,6 +71,11 @@ export interface CuratorCacheOptions<T = Uint8Array> {
    * the new node has data.
    */
   readonly cacheData?: boolean | undefined;
+  /**
+   * Your promise that the values have at most a few KB each. The cache then loads several times faster from Apache's
+   * servers. False by default, because many clients that read large values this way can exhaust such a server's heap.
+   */
+  readonly smallValues?: boolean | undefined;
   /** Keeps the cache readable after `close()`. False by default. */
   readonly keepOnClose?: boolean | undefined;
   /**
@@ -88,6 +93,7 @@ const OPTIONS = optionNames<keyof CuratorCacheOptions>({
   singleNode: 'flag',
   compressedData: 'flag',
   cacheData: 'flag',
+  smallValues: 'flag',
   keepOnClose: 'flag',
   selector: true,
   createPath: 'flag',
@@ -332,10 +338,13 @@ export class CuratorCache<T = Uint8Array>
 
   /** Applies the changes of one stream until it ends. */
   async #follow(): Promise<void> {
-    const { singleNode = false, selector } = this.#options;
+    const { singleNode = false, selector, smallValues } = this.#options;
     // The cache stores the data, so the stream need not.
     const options = { recursive: !singleNode, selector, keepData: false, decompressed: false };
-    const stream = this.#client.watch(this.path, options)[Symbol.asyncIterator]();
+    // A client of an earlier version, in another copy of the package, would warn of the option.
+    const stream = this.#client
+      .watch(this.path, smallValues ? { ...options, smallValues: true } : options)
+      [Symbol.asyncIterator]();
     this.#stream = stream;
     this.#streams++;
     // Znodes from an earlier stream. Those that this stream does not report before its first `synced` are gone.

@@ -23,13 +23,14 @@ import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curato
 /** See {@link CuratorCacheOptions}. */
 export type PathChildrenCacheOptions<T = Uint8Array> = Pick<
   CuratorCacheOptions<T>,
-  'serializer' | 'compressedData' | 'cacheData' | 'createPath'
+  'serializer' | 'compressedData' | 'cacheData' | 'smallValues' | 'createPath'
 >;
 
 const OPTIONS = optionNames<keyof PathChildrenCacheOptions>({
   serializer: true,
   compressedData: 'flag',
   cacheData: 'flag',
+  smallValues: 'flag',
   createPath: 'flag',
 });
 

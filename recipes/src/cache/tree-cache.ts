@@ -23,7 +23,7 @@ export type TreeCacheSelector = TreeSelector;
 
 /** How to cache a tree. */
 export interface TreeCacheOptions<T = Uint8Array>
-  extends Pick<CuratorCacheOptions<T>, 'serializer' | 'compressedData' | 'cacheData' | 'createPath'> {
+  extends Pick<CuratorCacheOptions<T>, 'serializer' | 'compressedData' | 'cacheData' | 'smallValues' | 'createPath'> {
   /** How many levels below the path to cache. 0 caches only the znode itself. No limit by default. */
   readonly maxDepth?: number | undefined;
   /** Chooses the znodes to cache. Default: all. */
@@ -34,6 +34,7 @@ const OPTIONS = optionNames<keyof TreeCacheOptions>({
   serializer: true,
   compressedData: 'flag',
   cacheData: 'flag',
+  smallValues: 'flag',
   createPath: 'flag',
   maxDepth: true,
   selector: true,

@@ -1,4 +1,5 @@
 import { ErrorCode, MarshallingError, type MultiOperation, type MultiResult, OpCode } from 'zookeeper-protocol-ts';
+import { BEYOND_LIMIT } from 'zookeeper-protocol-ts/internal';
 import type { DataTree } from '../tree/data-tree.ts';
 import type { Principal } from '../tree/permissions.ts';
 import { mayRead } from '../tree/read-access.ts';
@@ -9,20 +10,22 @@ const RESULT_BYTES_MAX = 64 * 1024 * 1024;
 /**
  * Executes all reads against one state of the tree. A failed read doesn't affect the others. Watch flags are ignored,
  * as in Apache ZooKeeper.
- * @throws MarshallingError for anything but getData and getChildren, and beyond {@link RESULT_BYTES_MAX} or the client's own limit
+ * @param wantedBytesMax the client's own limit. See `limitedMultiRead`.
+ * @throws MarshallingError for anything but getData and getChildren, and beyond {@link RESULT_BYTES_MAX}
  */
 export function multiRead(
   reads: readonly MultiOperation[],
   tree: DataTree,
   principal: Principal,
-  askedBytesMax = Infinity,
+  wantedBytesMax = Infinity,
 ): MultiResult[] {
-  const bytesMax = Math.min(RESULT_BYTES_MAX, askedBytesMax);
   let bytes = 0;
   return reads.map((operation) => {
     const result = readOne(operation, tree, principal);
-    bytes += bytesOf(result);
-    if (bytes > bytesMax) throw new MarshallingError(`a multiRead of more than ${bytesMax} bytes`);
+    const resultBytes = bytesOf(result);
+    if (bytes + resultBytes > wantedBytesMax) return { type: OpCode.error, err: BEYOND_LIMIT };
+    bytes += resultBytes;
+    if (bytes > RESULT_BYTES_MAX) throw new MarshallingError(`a multiRead of more than ${RESULT_BYTES_MAX} bytes`);
     return result;
   });
 }

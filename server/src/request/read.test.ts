@@ -14,7 +14,7 @@ import {
   toZxid,
   WatcherType,
 } from 'zookeeper-protocol-ts';
-import { limitedMultiRead } from 'zookeeper-protocol-ts/internal';
+import { BEYOND_LIMIT, limitedMultiRead, NO_ROOM } from 'zookeeper-protocol-ts/internal';
 import { DataTree } from '../tree/data-tree.ts';
 import { WatchTable } from '../watch/watch-table.ts';
 import { read } from './read.ts';
@@ -131,16 +131,18 @@ describe('a read', () => {
   });
 
   it.each([
-    [7, ErrorCode.MARSHALLING_ERROR],
-    [8, ErrorCode.OK],
-    [0, ErrorCode.OK],
-  ])('of 8 bytes at a time, for a client that accepts %i, is answered with the code %i', (limit, code) => {
-    const bytes = new JuteWriter();
-    const each = { type: OpCode.getData, request: { path: '/a', watch: false } };
-    limitedMultiRead(limit).request.write(bytes, [each, each]);
+    [8, [OpCode.getData, OpCode.getData, OpCode.getData]],
+    [7, [OpCode.getData, BEYOND_LIMIT, OpCode.getData]],
+    [NO_ROOM, [BEYOND_LIMIT, BEYOND_LIMIT, BEYOND_LIMIT]],
+  ])('of several at a time leaves out what exceeds the limit %i of its client', (limit, outcomes) => {
+    const [bytes, writer] = [new JuteWriter(), new JuteWriter()];
+    const reads = ['/a', '/a', '/a/b'].map((path) => ({ type: OpCode.getData, request: { path, watch: false } }));
+    limitedMultiRead(limit).request.write(bytes, reads);
     const body = new JuteReader(bytes.take());
     const request = { origin: stranger, sessionId: SESSION, xid: toXid(1), type: OpCode.multiRead, body, arrivedAt: 0 };
-    expect(read(request, newTree(), new WatchTable<typeof stranger>(), new JuteWriter())).toBe(code);
+    expect(read(request, newTree(), new WatchTable<typeof stranger>(), writer)).toBe(ErrorCode.OK);
+    const results = operations.multiRead.response.read(new JuteReader(writer.take()));
+    expect(results.map((result) => ('err' in result ? result.err : result.type))).toEqual(outcomes);
   });
 
   it('that can not be read itself is answered with the code for that', () => {

@@ -7,7 +7,7 @@ import {
   operations,
   shareClasses,
 } from 'zookeeper-protocol-ts';
-import { OFFERS_PATH } from 'zookeeper-protocol-ts/internal';
+import { OFFERS_PATH, readReplyLimit } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config/config.ts';
 import { warnOfUnknownOptions } from '../node/unknown-options.ts';
 
@@ -191,6 +191,19 @@ function typesOf(operation: TestingOperation | undefined): ReadonlySet<number> {
 }
 
 const codesOf = (operation: keyof typeof OPERATIONS): readonly number[] => OPERATIONS[operation];
+
+/** Whether the request is a batch in which our client reads a tree. Its last four bytes are then its limit. */
+export function isTreeBatch(type: number, body: Uint8Array): boolean {
+  if (type !== OpCode.multiRead) return false;
+  const reader = new JuteReader(Buffer.from(body));
+  try {
+    operations.multiRead.request.read(reader);
+    return readReplyLimit(reader) !== undefined;
+  } catch (error) {
+    if (error instanceof MarshallingError) return false;
+    throw error;
+  }
+}
 
 /** A single request, or a transaction and its operations. */
 type RequestParts = readonly { readonly type: number; readonly path: string }[];

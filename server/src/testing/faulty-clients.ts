@@ -1,6 +1,7 @@
 import { type ErrorCode, JuteWriter, OpCode, operations } from 'zookeeper-protocol-ts';
+import { NO_ROOM } from 'zookeeper-protocol-ts/internal';
 import type { Address, Clock, ListenHandler, Millis, Network, Stream, StreamHandler } from '../ports.ts';
-import type { Effect, Faults } from './faults.ts';
+import { type Effect, type Faults, isTreeBatch } from './faults.ts';
 
 /** Wraps a network so that faults apply to client requests and their replies. */
 export const withFaults = (network: Network, faults: Faults, newClock: () => Clock): Network => ({
@@ -115,7 +116,9 @@ class FaultyStream implements Stream, StreamHandler {
   #meetFaults(frame: Buffer): Buffer {
     if (frame.length < REQUEST_HEADER_END) return frame;
     const xid = frame.readInt32BE(LENGTH_BYTES);
-    const effect = this.#faults.meet(frame.readInt32BE(LENGTH_BYTES + 4), frame.subarray(REQUEST_HEADER_END));
+    const [type, body] = [frame.readInt32BE(LENGTH_BYTES + 4), frame.subarray(REQUEST_HEADER_END)];
+    if (isTreeBatch(type, body)) return withoutRoom(frame);
+    const effect = this.#faults.meet(type, body);
     if (effect === undefined) return frame;
     this.#effects.set(xid, effect);
     return effect.kind === 'refused' ? harmless(xid) : frame;
@@ -198,4 +201,11 @@ function refusal(answer: Buffer, code: ErrorCode): Buffer {
   header.writeInt32BE(REPLY_HEADER_END - LENGTH_BYTES);
   header.writeInt32BE(code, REPLY_HEADER_END - 4);
   return header;
+}
+
+/** The client then reads each znode of the batch alone. So a fault meets only the read that it names. */
+function withoutRoom(batch: Buffer): Buffer {
+  const copy = Buffer.from(batch);
+  copy.writeInt32BE(NO_ROOM, copy.length - 4);
+  return copy;
 }

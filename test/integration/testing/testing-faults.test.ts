@@ -1,7 +1,7 @@
 /** Faults on purpose: what a client sees of them, and what the server has done. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type CuratorFramework, connect, RetryNTimes } from 'zookeeper-client-ts';
-import { DistributedQueue, string } from 'zookeeper-recipes-ts';
+import { CuratorCache, DistributedQueue, string } from 'zookeeper-recipes-ts';
 import { TestingCluster, TestingServer } from 'zookeeper-server-ts/testing';
 
 let server: TestingServer;
@@ -105,6 +105,17 @@ describe('every write', () => {
     await cluster.reset();
     await first.create('/a');
   });
+});
+
+it('meets one read of a tree that is read in batches, and takes no batch for a transaction', async () => {
+  const paths = Array.from({ length: 200 }, (_, at) => `/tree/${at}`);
+  await client.transaction(['/tree', ...paths].map((path) => client.op.create(path)));
+  const errors: unknown[] = [];
+  client.on('error', (error) => errors.push(error));
+  const transaction = server.next('transaction').refuse('BAD_VERSION');
+  server.next('getData', { path: '/tree/99' }).refuse('NO_AUTH');
+  await using cache = await new CuratorCache(client, '/tree').start();
+  expect([cache.size, transaction.count, errors]).toMatchObject([200, 0, [{ code: 'NO_AUTH', path: '/tree/99' }]]);
 });
 
 it('refuses faults that make no sense, and says what there is', () => {

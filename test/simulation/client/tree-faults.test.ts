@@ -132,7 +132,11 @@ async function runSeed(seed: number): Promise<Marks> {
     expect(follower.contents).toEqual(tree);
   }
   expect([...marks.keys()].filter((what) => what.startsWith('failure'))).toEqual([]);
-  for (const { type } of multiRead.mock.settledResults) mark(type === 'rejected' ? 'a failed batch' : 'a batch');
+  for (const { type, value } of multiRead.mock.settledResults) {
+    mark(type === 'rejected' ? 'a failed batch' : 'a batch');
+    if (type === 'fulfilled' && value.length > 1 && value.some(({ error }) => hasCode(error, 'MARSHALLING_ERROR')))
+      mark('a value beyond the limit');
+  }
   for (const state of run.states) mark(state);
   await run.perform(() => stop().then(() => client.close()));
   expect([run.timers, run.violations]).toEqual([0, []]);
@@ -144,7 +148,7 @@ function startFollowing(client: CuratorFramework, [quick, slow]: readonly [Follo
   const subscription = watch(client, ROOT).tree$.subscribe(quick.onChange);
   const controller = new AbortController();
   const looping = (async () => {
-    for await (const change of client.watch(ROOT, { recursive: true, signal: controller.signal })) {
+    for await (const change of client.watch(ROOT, { recursive: true, smallValues: true, signal: controller.signal })) {
       slow.onChange(change);
       await new Promise<void>((resolve) => client.clock.after(2, resolve));
     }
@@ -157,6 +161,13 @@ function startFollowing(client: CuratorFramework, [quick, slow]: readonly [Follo
 }
 
 it("a large watched tree ends as the server's, through changes that follow from each other", seeded(), async () => {
-  const covers = ['a batch', 'a failed batch', 'an unreadable znode', 'RECONNECTED', 'LOST'];
+  const covers = [
+    'a batch',
+    'a failed batch',
+    'a value beyond the limit',
+    'an unreadable znode',
+    'RECONNECTED',
+    'LOST',
+  ];
   await runSeeds({ name: 'a large watched tree', file, covers, run: runSeed });
 });

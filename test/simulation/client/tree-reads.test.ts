@@ -17,7 +17,7 @@ async function plant(run: ClientWorld, paths: readonly string[], data = 'small')
   await run.performElsewhere(() => Promise.all(paths.map((path) => run.other.create(path, { data }))));
 }
 
-/** The changes of the tree at `/t`, from the first `synced` back. */
+/** The changes of the tree at `/t`. Resolves at the first `synced`. */
 async function follow(run: ClientWorld, options = {}): Promise<TreeChange[]> {
   const changes: TreeChange[] = [];
   await run.perform(() => watch(run.client, '/t', options).tree$.subscribe((change) => changes.push(change)));
@@ -28,60 +28,79 @@ async function follow(run: ClientWorld, options = {}): Promise<TreeChange[]> {
 const pathsOf = (changes: readonly TreeChange[]) =>
   changes.filter(({ kind }) => kind !== 'synced').map(({ path }) => path);
 
+/** The server then answers as Apache's does, which reads no limit. */
+function dropLimits({ zookeeper }: CuratorFramework) {
+  const multiRead = zookeeper.multiRead.bind(zookeeper);
+  return vi.spyOn(zookeeper, 'multiRead').mockImplementation((reads) => multiRead(reads));
+}
+
 /** Each starts to follow `/t`, and returns a function that counts the children that it knows. */
-const FOLLOWERS: Record<string, (client: CuratorFramework) => () => number> = {
-  tree$(client) {
+const FOLLOWERS: Record<string, (client: CuratorFramework, options: { smallValues?: boolean }) => () => number> = {
+  tree$(client, options) {
     let count = -1;
-    watch(client, '/t').tree$.subscribe(({ kind }) => (count += Number(kind === 'current')));
+    watch(client, '/t', options).tree$.subscribe(({ kind }) => (count += Number(kind === 'current')));
     return () => count;
   },
-  entries$(client) {
+  entries$(client, options) {
     let count = 0;
-    watch(client, '/t').entries$.subscribe(({ size }) => (count = size));
+    watch(client, '/t', options).entries$.subscribe(({ size }) => (count = size));
     return () => count;
   },
-  'client.watch'(client) {
+  'client.watch'(client, options) {
     let count = -1;
     void (async () => {
-      for await (const { kind } of client.watch('/t', { recursive: true })) count += Number(kind === 'current');
+      for await (const { kind } of client.watch('/t', { recursive: true, ...options }))
+        count += Number(kind === 'current');
     })();
     return () => count;
   },
-  CuratorCache(client) {
-    const cache = new CuratorCache(client, '/t');
+  CuratorCache(client, options) {
+    const cache = new CuratorCache(client, '/t', options);
     void cache.start();
     return () => cache.size - 1;
   },
-  TreeCache(client) {
-    const cache = new TreeCache(client, '/t');
+  TreeCache(client, options) {
+    const cache = new TreeCache(client, '/t', options);
     void cache.start();
     return () => cache.getCurrentChildren('/t')?.size ?? 0;
   },
-  PathChildrenCache(client) {
-    const cache = new PathChildrenCache(client, '/t');
+  PathChildrenCache(client, options) {
+    const cache = new PathChildrenCache(client, '/t', options);
     void cache.start();
     return () => cache.getCurrentData().length;
   },
 };
 
-it.each(Object.entries(FOLLOWERS))(
-  '%s reads 640 small znodes with at most 60 requests, also after a lost connection',
-  async (_, start) => {
+describe.each(Object.entries(FOLLOWERS))('%s with 640 small znodes', (_, start) => {
+  /** The requests of the first read, and those after a lost connection. */
+  async function countRequests({ obeysLimit, smallValues }: { obeysLimit: boolean; smallValues?: boolean }) {
     const faults: MessageFault[] = [];
     const run = await connected({ faults });
     await plant(run, ['/t', ...below('/t', 640)]);
-    const count = await run.perform(() => start(run.client));
+    if (!obeysLimit) dropLimits(run.client);
+    const count = await run.perform(() => start(run.client, { smallValues }));
     await run.runFor(500);
     const first = run.wire.messages.request;
     faults.push({ direction: 'request', message: first + 1, kind: 'cut before' });
     await run.runFor(4000);
     expect([count(), run.states.at(-1)]).toEqual([640, 'RECONNECTED']);
-    for (const requests of [first, run.wire.messages.request - first]) {
-      expect(requests).toBeGreaterThan(40);
-      expect(requests).toBeLessThanOrEqual(60);
-    }
-  },
-);
+    return [first, run.wire.messages.request - first];
+  }
+  /** Besides the reads: handshakes, the watch, the root and pings. */
+  const about = (reads: number) => expect.toSatisfy((count: number) => count >= reads && count <= reads + 15);
+
+  it('reads them in batches, from its second round on', async () => {
+    expect(await countRequests({ obeysLimit: true })).toEqual([about(64 + 18), about(20)]);
+  });
+
+  it('on a server that knows no limit, joins only the reads whose sizes it knows', async () => {
+    expect(await countRequests({ obeysLimit: false })).toEqual([about(640), about(20)]);
+  });
+
+  it('joins all reads there if the program promises small values', async () => {
+    expect(await countRequests({ obeysLimit: false, smallValues: true })).toEqual([about(20), about(20)]);
+  });
+});
 
 describe.each(['LATEST', 'ZOOKEEPER_3_5'] as const)('with the compatibility %s', (zookeeperCompatibility) => {
   it('a tree is reported level by level and name by name, without what is unreadable', async () => {
@@ -91,11 +110,11 @@ describe.each(['LATEST', 'ZOOKEEPER_3_5'] as const)('with the compatibility %s',
     const children = below('/t', 100);
     const grandchildren = children.flatMap((path, at) => below(path, at % 3 === 0 ? at % 7 : 0));
     await plant(run, ['/t', ...children, ...grandchildren]);
-    await run.performElsewhere(() => run.other.setACL('/t/0012', UNREADABLE));
+    await run.performElsewhere(() => run.other.setACL('/t/0075', UNREADABLE));
     const multiRead = vi.spyOn(run.client.zookeeper, 'multiRead');
-    const readable = ['/t', ...children, ...grandchildren].filter((path) => !path.startsWith('/t/0012'));
+    const readable = ['/t', ...children, ...grandchildren].filter((path) => !path.startsWith('/t/0075'));
     expect(pathsOf(await follow(run))).toEqual(readable);
-    expect(errors).toEqual([expect.objectContaining({ name: 'NoAuthError', path: '/t/0012' })]);
+    expect(errors).toEqual([expect.objectContaining({ name: 'NoAuthError', path: '/t/0075' })]);
     expect(multiRead.mock.calls.length > 0).toBe(zookeeperCompatibility === 'LATEST');
   });
 
@@ -104,35 +123,56 @@ describe.each(['LATEST', 'ZOOKEEPER_3_5'] as const)('with the compatibility %s',
     const children = below('/t', 64);
     await plant(run, ['/t', ...children]);
     const traverseChildren = (path: string) => !/[13579]$/.test(path);
-    const changes = await follow(run, { selector: { traverseChildren, acceptChild: () => true } });
+    const changes = await follow(run, { selector: { traverseChildren, acceptChild: () => true }, smallValues: true });
     const untraversed = children.filter((path) => !traverseChildren(path));
     expect(pathsOf(changes)).toEqual(['/t', ...untraversed, ...children.filter(traverseChildren)]);
   });
 });
 
-describe('large values', () => {
-  it('are read one by one, also beside a folder of small ones', { tags: ['long'] }, async () => {
-    const run = await connected();
-    await plant(run, ['/t', '/t/a', '/t/b', ...below('/t/a', 100)]);
-    for (const path of below('/t/b', 70)) await plant(run, [path], LARGE);
-    const multiRead = vi.spyOn(run.client.zookeeper, 'multiRead');
-    expect(pathsOf(await follow(run))).toHaveLength(173);
-    const joined = multiRead.mock.calls.flatMap(([reads]) => reads.map(({ path }) => path));
-    expect(joined).toEqual(below('/t/a', 100));
-  });
+describe('large values among small siblings', () => {
+  const paths = below('/t', 200);
+  const large = paths.slice(70, 73);
 
-  it('among small siblings cost one refused request, and keep their order', async () => {
-    const run = await connected();
-    const paths = below('/t', 200);
+  async function withLarge() {
+    const faults: MessageFault[] = [];
+    const run = await connected({ faults });
     await plant(run, ['/t', ...paths]);
-    for (const path of paths.slice(70, 73)) await run.performElsewhere(() => run.other.setData(path, LARGE));
+    for (const path of large) await run.performElsewhere(() => run.other.setData(path, LARGE));
+    return { run, faults };
+  }
+
+  const largeIn = (changes: readonly TreeChange[]) =>
+    pathsOf(changes.filter((change) => 'node' in change && change.node?.text() === LARGE));
+
+  it('are left out of their batch by our server, and keep their order', async () => {
+    const { run } = await withLarge();
     const multiRead = vi.spyOn(run.client.zookeeper, 'multiRead');
     const changes = await follow(run);
-    expect(pathsOf(changes)).toEqual(['/t', ...paths]);
-    expect(changes.filter((change) => 'node' in change && change.node?.text() === LARGE)).toHaveLength(3);
-    const refusals = multiRead.mock.settledResults.filter(({ type }) => type === 'rejected');
-    // The server has refused it. A reply that the client had skipped would be FRAME_TOO_LARGE.
-    expect(refusals.map(({ value }) => value.code)).toEqual(['MARSHALLING_ERROR']);
-    expect(run.states).toEqual(['CONNECTED']);
+    expect([pathsOf(changes), largeIn(changes)]).toEqual([['/t', ...paths], large]);
+    const leftOut = multiRead.mock.settledResults
+      .flatMap(({ value }) => value)
+      .flatMap(({ error }) => error?.path ?? []);
+    expect(leftOut).toEqual(['/zookeeper/limits', ...large]);
+  });
+
+  it('never join a batch on a server that knows no limit, also after a lost connection', async () => {
+    const { run, faults } = await withLarge();
+    const multiRead = dropLimits(run.client);
+    const changes = await follow(run);
+    faults.push({ direction: 'request', message: run.wire.messages.request + 1, kind: 'cut before' });
+    await run.runFor(4000);
+    expect([pathsOf(changes), changes.at(-1)]).toEqual([['/t', ...paths], { kind: 'synced', path: '/t', gap: true }]);
+    const joined = multiRead.mock.calls.flatMap(([reads]) => reads.map(({ path }) => path));
+    expect(joined).toEqual(expect.arrayContaining(['/t/0069', '/t/0073']));
+    expect(joined.filter((path) => large.includes(path))).toEqual([]);
+  });
+
+  it('are read again alone if the program has broken its promise of small values', async () => {
+    const { run } = await withLarge();
+    const multiRead = dropLimits(run.client);
+    const changes = await follow(run, { smallValues: true });
+    expect([pathsOf(changes), largeIn(changes), run.states]).toEqual([['/t', ...paths], large, ['CONNECTED']]);
+    const failures = multiRead.mock.settledResults.filter(({ type }) => type === 'rejected');
+    expect(failures.map(({ value }) => value.code)).toEqual(['FRAME_TOO_LARGE']);
   });
 });
