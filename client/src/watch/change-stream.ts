@@ -27,7 +27,7 @@ export interface WatchStreamOptions {
   readonly keepData?: boolean | undefined;
   /**
    * With `recursive`: your promise that the tree's values have at most a few KB each. Apache's servers are then asked for 32
-   * znodes at a time, as ours always are, so the first read is several times faster. False by default, because Apache's
+   * znodes at a time, as ours always are, so the tree loads several times faster. False by default, because Apache's
    * server needs memory for each whole reply: many clients that read large values this way can exhaust its heap.
    */
   readonly smallValues?: boolean | undefined;

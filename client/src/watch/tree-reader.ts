@@ -3,8 +3,9 @@
  * joins small reads into a multiRead.
  *
  * What must always hold:
- * - Apache's server builds each reply whole, for each client, and large ones would exhaust its heap. So a znode of unknown
- *   size joins a batch only if the server obeys a limit for the reply, or the program has promised small values.
+ * - Any znode may be large, also one that was small at its last read. Apache's server builds each reply whole, for each
+ *   client, and large ones would exhaust its heap. So reads are joined only if the server obeys a limit for the reply, or
+ *   the program has promised small values.
  * - What a batch does not answer is read alone.
  * - A round ends only when all its requests have. One that kept running could set a watch that is never removed.
  */
@@ -24,8 +25,12 @@ export const ROUND_ZNODES_MAX = 64;
 /** Fewer reads are sent one by one. */
 const JOINED_READS_MIN = 16;
 const BATCH_READS_MAX = 32;
-/** A larger read, with its path, would gain little from a batch. */
-const SMALL_BYTES = 4096;
+/** No more than a single read may bring. */
+const BATCH_BYTES_MAX = 1024 * 1024;
+/** For a path or a list. A longer one goes alone. */
+const SHORT_BYTES = 4096;
+/** A stat, and the header of a record. */
+const ENVELOPE_BYTES = 100;
 /** What the name of a child is expected to take. */
 const NAME_BYTES = 64;
 /** To ask whether the server obeys a limit. There is no such znode. */
@@ -35,8 +40,8 @@ export interface WantedZnode {
   readonly path: string;
   /** Whether its children are wanted too. */
   readonly lists: boolean;
-  /** The size of its data at the last read. Undefined for a new znode, and Infinity for one that must be read alone. */
-  readonly dataBytes: number | undefined;
+  /** Whether it may be read in a batch. */
+  readonly joins: boolean;
 }
 
 export type FoundZnode =
@@ -51,16 +56,13 @@ export type FoundZnode =
     };
 
 interface Read extends MultiReadOperation {
-  /** About how long its data or its list is. */
-  readonly bytes: number;
+  readonly joins: boolean;
   /** Receives undefined for a missing znode. */
   readonly onResult: (result: MultiReadResult | undefined) => void;
 }
 
 export const MISSING: FoundZnode = { kind: 'missing' };
 const NO_CHILDREN: readonly string[] = [];
-
-const isSmall = ({ path, bytes }: Read): boolean => path.length + bytes <= SMALL_BYTES;
 
 const isBeyondLimit = (result: MultiReadResult | undefined): boolean =>
   result?.kind === 'error' && hasCode(result.error, 'MARSHALLING_ERROR');
@@ -69,6 +71,7 @@ export class TreeReader {
   readonly #root: string;
   readonly #hasSmallValues: boolean;
   readonly #batchReadsMax: number;
+  readonly #batchBytesMax: number;
   /** Undefined until the present server was asked. */
   #obeysLimit: boolean | undefined;
   /** Among large values, a batch would only cost a round trip. */
@@ -81,9 +84,10 @@ export class TreeReader {
   ) {
     this.#root = root;
     this.#hasSmallValues = hasSmallValues;
-    // The other half of a frame is for headers and stats.
-    const fitting = Math.floor(Math.min(requestBytesMax, replyBytesMax) / 2 / SMALL_BYTES);
+    // The other half of a frame is for headers.
+    const fitting = Math.floor(Math.min(requestBytesMax, replyBytesMax) / 2 / SHORT_BYTES);
     this.#batchReadsMax = Math.min(fitting, BATCH_READS_MAX);
+    this.#batchBytesMax = Math.min(replyBytesMax, BATCH_BYTES_MAX) - this.#batchReadsMax * ENVELOPE_BYTES;
   }
 
   /** The next round may go to another server. */
@@ -100,11 +104,11 @@ export class TreeReader {
     znodes: readonly Wanted[],
     onFound: (znode: Wanted, found: FoundZnode) => void,
   ): Promise<void> {
-    const newBytes = (this.#hasSmallValues || this.#obeysLimit) && this.#wasLastRoundSmall ? 0 : Infinity;
     const lists: Read[] = [];
     let readBytes = 0;
     const toRead = (znode: Wanted): Read => {
       const { path } = znode;
+      const joins = znode.joins && path.length <= SHORT_BYTES;
       const onResult: Read['onResult'] = (result) => {
         if (result?.kind !== 'getData') return onFound(znode, this.#toAbsent(path, result));
         const { data, stat } = result;
@@ -117,14 +121,15 @@ export class TreeReader {
           if (list?.kind !== 'getChildren') return onFound(znode, this.#toAbsent(path, list));
           onFound(znode, { kind: 'there', data, stat, children: toContent(list.children) });
         };
-        lists.push({ kind: 'getChildren', path, bytes: stat.numChildren * NAME_BYTES, onResult: onList });
+        const isShort = stat.numChildren * NAME_BYTES <= SHORT_BYTES;
+        lists.push({ kind: 'getChildren', path, joins: joins && isShort, onResult: onList });
       };
-      return { kind: 'getData', path, bytes: znode.dataBytes ?? newBytes, onResult };
+      return { kind: 'getData', path, joins: joins && this.#wasLastRoundSmall, onResult };
     };
     const calls = this.#send(pass, znodes.map(toRead));
     if (this.#isWorthProbing(pass, znodes)) calls.push(this.#probe(pass));
     await allOf(calls);
-    this.#wasLastRoundSmall = readBytes <= ROUND_ZNODES_MAX * SMALL_BYTES;
+    this.#wasLastRoundSmall = readBytes <= this.#batchBytesMax;
     if (lists.length > 0) await allOf(this.#send(pass, lists));
   }
 
@@ -135,7 +140,7 @@ export class TreeReader {
   #isWorthProbing(pass: ReadPass, znodes: readonly WantedZnode[]): boolean {
     // After a round that is not full, little is left to read.
     if (this.#obeysLimit !== undefined || this.#hasSmallValues || znodes.length < ROUND_ZNODES_MAX) return false;
-    return this.#mayJoin(pass, znodes.filter(({ dataBytes }) => dataBytes === undefined).length);
+    return this.#mayJoin(pass, znodes.filter(({ joins }) => joins).length);
   }
 
   async #probe(pass: ReadPass): Promise<void> {
@@ -144,18 +149,18 @@ export class TreeReader {
   }
 
   #send(pass: ReadPass, reads: readonly Read[]): Promise<void>[] {
-    const small = reads.filter(isSmall);
-    if (!this.#mayJoin(pass, small.length)) return reads.map((read) => this.#readAlone(pass, read));
-    const calls = reads.filter((read) => !isSmall(read)).map((read) => this.#readAlone(pass, read));
-    for (let at = 0; at < small.length; at += this.#batchReadsMax)
-      calls.push(this.#readBatch(pass, small.slice(at, at + this.#batchReadsMax)));
+    const joined = this.#hasSmallValues || this.#obeysLimit ? reads.filter(({ joins }) => joins) : [];
+    if (!this.#mayJoin(pass, joined.length)) return reads.map((read) => this.#readAlone(pass, read));
+    const calls = reads.filter(({ joins }) => !joins).map((read) => this.#readAlone(pass, read));
+    for (let at = 0; at < joined.length; at += this.#batchReadsMax)
+      calls.push(this.#readBatch(pass, joined.slice(at, at + this.#batchReadsMax)));
     // The server then works while the program handles the changes of the last round.
     pass.zk.sendNow();
     return calls;
   }
 
   async #readBatch(pass: ReadPass, reads: readonly Read[]): Promise<void> {
-    const results = await tryTogether(pass, reads, this.#batchReadsMax * SMALL_BYTES);
+    const results = await tryTogether(pass, reads, this.#batchBytesMax);
     const unanswered: Read[] = [];
     for (const [index, read] of reads.entries()) {
       if (results === undefined || isBeyondLimit(results[index])) unanswered.push(read);

@@ -75,15 +75,12 @@ interface Cause {
   isContinuous: boolean;
 }
 
-/** One path in a round of reads. */
+/** One path in a round of reads. One that only an event has named joins no batch, and is applied at its reply. */
 interface Reading extends WantedZnode, Cause {
   readonly rescan: boolean;
   /** Set when its last reply arrives. */
   found: FoundZnode;
 }
-
-/** Whether only an event has named the path. It is then read alone, and applied when its reply arrives. */
-const isNamed = ({ rescan, lists }: Pick<Reading, 'rescan' | 'lists'>): boolean => !rescan && !lists;
 
 /** Batches must not change the order of the other paths. It is that in which single reads end. */
 const STEPS: readonly ((found: FoundZnode) => boolean)[] = [
@@ -252,9 +249,7 @@ export class TreeView implements WatchView<TreeChange> {
     if (watcher !== undefined) this.#oneShotPaths.add(path);
     const { events } = stale;
     const lists = !isContinuous && this.#isTraversed(path);
-    const known = this.#known.get(path)?.znode;
-    const dataBytes = events > 0 || isNamed({ rescan, lists }) ? Infinity : known?.stat.dataLength;
-    return { path, lists, dataBytes, events, isContinuous, rescan, found: MISSING };
+    return { path, lists, joins: rescan || lists, events, isContinuous, rescan, found: MISSING };
   }
 
   async #readRound(pass: ReadPass, round: readonly Reading[]): Promise<void> {
@@ -268,12 +263,12 @@ export class TreeView implements WatchView<TreeChange> {
     try {
       await this.#reader.read(pass, round, (reading, found) => {
         this.#onRead(reading, found);
-        if (isNamed(reading)) applying.push(applyNamed(reading));
+        if (!reading.joins) applying.push(applyNamed(reading));
       });
     } finally {
       await Promise.all(applying);
     }
-    const rest = round.filter((reading) => !isNamed(reading));
+    const rest = round.filter(({ joins }) => joins);
     if (decode !== undefined) await Promise.all(rest.map((reading) => this.#decode(reading, decode)));
     for (const isDue of STEPS) {
       for (const reading of rest) if (isDue(reading.found)) this.#apply(reading, orphans);

@@ -82,7 +82,11 @@ async function runSeed(seed: number): Promise<Marks> {
     () => fill(`${ROOT}/${below(4)}`).map(create),
     () => [create(somePath()), create(somePath())],
     () => fill(`${ROOT}/${below(4)}`).map((path) => other.setData(path, String(serial++))),
-    () => [other.setData(somePath(), String(serial++).padEnd(below(3) === 0 ? 600_000 : 0))],
+    () => [other.setData(somePath(), String(serial++))],
+    () =>
+      fill(`${ROOT}/${below(4)}`)
+        .slice(1, 3)
+        .map((path) => other.setData(path, String(serial++).padEnd(600_000))),
     () => remove(somePath()),
     () => {
       const path = `${ROOT}/${below(4)}`;

@@ -90,11 +90,11 @@ describe.each(Object.entries(FOLLOWERS))('%s with 640 small znodes', (_, start) 
   const about = (reads: number) => expect.toSatisfy((count: number) => count >= reads && count <= reads + 15);
 
   it('reads them in batches, from its second round on', async () => {
-    expect(await countRequests({ obeysLimit: true })).toEqual([about(64 + 18), about(20)]);
+    expect(await countRequests({ obeysLimit: true })).toEqual([about(64 + 18), about(64 + 18)]);
   });
 
-  it('on a server that knows no limit, joins only the reads whose sizes it knows', async () => {
-    expect(await countRequests({ obeysLimit: false })).toEqual([about(640), about(20)]);
+  it('reads them one by one from a server that knows no limit', async () => {
+    expect(await countRequests({ obeysLimit: false })).toEqual([about(640), about(640)]);
   });
 
   it('joins all reads there if the program promises small values', async () => {
@@ -144,7 +144,7 @@ describe('large values among small siblings', () => {
   const largeIn = (changes: readonly TreeChange[]) =>
     pathsOf(changes.filter((change) => 'node' in change && change.node?.text() === LARGE));
 
-  it('are left out of their batch by our server, and keep their order', async () => {
+  it('are left out of a full batch by our server, and keep their order', async () => {
     const { run } = await withLarge();
     const multiRead = vi.spyOn(run.client.zookeeper, 'multiRead');
     const changes = await follow(run);
@@ -152,7 +152,7 @@ describe('large values among small siblings', () => {
     const leftOut = multiRead.mock.settledResults
       .flatMap(({ value }) => value)
       .flatMap(({ error }) => error?.path ?? []);
-    expect(leftOut).toEqual(['/zookeeper/limits', ...large]);
+    expect(leftOut).toEqual(['/zookeeper/limits', ...large.slice(1)]);
   });
 
   it('never join a batch on a server that knows no limit, also after a lost connection', async () => {
@@ -163,8 +163,7 @@ describe('large values among small siblings', () => {
     await run.runFor(4000);
     expect([pathsOf(changes), changes.at(-1)]).toEqual([['/t', ...paths], { kind: 'synced', path: '/t', gap: true }]);
     const joined = multiRead.mock.calls.flatMap(([reads]) => reads.map(({ path }) => path));
-    expect(joined).toEqual(expect.arrayContaining(['/t/0069', '/t/0073']));
-    expect(joined.filter((path) => large.includes(path))).toEqual([]);
+    expect(joined).toEqual(['/zookeeper/limits', '/zookeeper/limits']);
   });
 
   it('are read again alone if the program has broken its promise of small values', async () => {
