@@ -3,7 +3,7 @@
 export { Asn1Value } from './asn1.ts';
 export { sequence } from './der.ts';
 export { HISTORY_LOST, LEASES_PATH } from './lease-promise.ts';
-export { BEYOND_LIMIT, limitedMultiRead, NO_ROOM, readReplyLimit } from './operations/limited-multi-read.ts';
+export { BEYOND_LIMIT, limitedMultiRequest, NO_ROOM, readReplyLimit } from './operations/limited-multi-read.ts';
 export {
   lastWishOf,
   type Notice,

@@ -42,7 +42,7 @@ export interface AppliedMulti {
 /** One read of a multiRead. */
 export type MultiReadOperation = { readonly kind: 'getData' | 'getChildren'; readonly path: string };
 
-/** The option of a multiRead that tells the server how many bytes are wanted. See `limitedMultiRead`. */
+/** The option of a multiRead that tells the server how many bytes are wanted. See `limitedMultiRequest`. */
 export const REPLY_LIMIT: unique symbol = Symbol('reply limit');
 
 /** The result of one read of a multiRead. Each read fails independently. */

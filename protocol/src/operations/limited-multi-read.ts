@@ -2,11 +2,11 @@
  * Our client may append one number to a multiRead: the most bytes of data and names that it wants. Our server answers
  * each read that would exceed them with {@link BEYOND_LIMIT}. Apache's servers and our older ones don't read that far.
  */
+
+import type { Codec } from '../codec.ts';
 import { ErrorCode } from '../error-code.ts';
 import type { JuteReader } from '../jute/reader.ts';
-import { OpCode } from '../op-code.ts';
-import type { Operation } from '../operations.ts';
-import { type MultiOperation, type MultiResult, multiRequest, multiResponse } from './multi.ts';
+import { type MultiOperation, multiRequest } from './multi.ts';
 
 /** No other server gives this code to one read of a multiRead. */
 export const BEYOND_LIMIT = ErrorCode.MARSHALLING_ERROR;
@@ -16,17 +16,13 @@ export const NO_ROOM = -1;
 
 const LIMIT_BYTES = 4;
 
-export const limitedMultiRead = (bytesMax: number): Operation<readonly MultiOperation[], readonly MultiResult[]> => ({
-  opCode: OpCode.multiRead,
-  kind: 'read',
-  request: {
-    read: multiRequest.read,
-    write(writer, reads) {
-      multiRequest.write(writer, reads);
-      writer.writeInt(bytesMax);
-    },
+/** The body of a multiRead with a limit. */
+export const limitedMultiRequest = (bytesMax: number): Codec<readonly MultiOperation[]> => ({
+  read: multiRequest.read,
+  write(writer, reads) {
+    multiRequest.write(writer, reads);
+    writer.writeInt(bytesMax);
   },
-  response: multiResponse,
 });
 
 /** Call it after the reads of the request were read. Undefined if no limit follows them. */

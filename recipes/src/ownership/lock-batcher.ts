@@ -130,7 +130,7 @@ export class LockBatcher {
     const wanted = joins.filter(({ signal }) => !signal.aborted);
     for (const some of toBatches(this.#client, wanted, JOINS)) {
       const children: Child[] = [];
-      for (const join of some) children.push(...this.#toChildren(join));
+      for (const join of some) for (const child of this.#toChildren(join)) children.push(child);
       const unknown = children.filter(({ makesFolder, line }) => !makesFolder && !line.hasWaiters);
       const isJoined = mayReadTogether(this.#client, unknown.length);
       const toRead: string[] = [];

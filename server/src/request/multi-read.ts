@@ -10,7 +10,7 @@ const RESULT_BYTES_MAX = 64 * 1024 * 1024;
 /**
  * Executes all reads against one state of the tree. A failed read doesn't affect the others. Watch flags are ignored,
  * as in Apache ZooKeeper.
- * @param wantedBytesMax the client's own limit. See `limitedMultiRead`.
+ * @param wantedBytesMax the client's own limit. See `limitedMultiRequest`.
  * @throws MarshallingError for anything but getData and getChildren, and beyond {@link RESULT_BYTES_MAX}
  */
 export function multiRead(

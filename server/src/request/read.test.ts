@@ -14,7 +14,7 @@ import {
   toZxid,
   WatcherType,
 } from 'zookeeper-protocol-ts';
-import { BEYOND_LIMIT, limitedMultiRead, NO_ROOM } from 'zookeeper-protocol-ts/internal';
+import { BEYOND_LIMIT, limitedMultiRequest, NO_ROOM } from 'zookeeper-protocol-ts/internal';
 import { DataTree } from '../tree/data-tree.ts';
 import { WatchTable } from '../watch/watch-table.ts';
 import { read } from './read.ts';
@@ -137,7 +137,7 @@ describe('a read', () => {
   ])('of several at a time leaves out what exceeds the limit %i of its client', (limit, outcomes) => {
     const [bytes, writer] = [new JuteWriter(), new JuteWriter()];
     const reads = ['/a', '/a', '/a/b'].map((path) => ({ type: OpCode.getData, request: { path, watch: false } }));
-    limitedMultiRead(limit).request.write(bytes, reads);
+    limitedMultiRequest(limit).write(bytes, reads);
     const body = new JuteReader(bytes.take());
     const request = { origin: stranger, sessionId: SESSION, xid: toXid(1), type: OpCode.multiRead, body, arrivedAt: 0 };
     expect(read(request, newTree(), new WatchTable<typeof stranger>(), writer)).toBe(ErrorCode.OK);

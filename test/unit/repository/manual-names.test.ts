@@ -43,6 +43,7 @@ describe('each name exists in the sources', () => {
       'lastValueFrom',
       'fromEvent',
       'takeUntil',
+      'shareReplay',
       'bufferTime',
       'bufferCount',
     ],
