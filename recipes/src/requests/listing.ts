@@ -4,7 +4,7 @@ import { type CuratorFramework, hasCode, type ReadOptions, type Stat, type Znode
 /** Options of `getChildren` that accept the longest reply that the protocol can frame. */
 export const ANY_LENGTH = { replyBytesMax: 2 ** 31 - 1 } as const;
 
-type ListOptions = Pick<ReadOptions, 'signal' | 'watcher'>;
+const WITH_STAT = { ...ANY_LENGTH, storingStat: true } as const;
 
 export interface Children {
   readonly children: readonly string[];
@@ -15,15 +15,12 @@ export interface Children {
 export const NO_CHILDREN: Children = { children: [], stat: undefined };
 
 /** The children of a znode, and its stat. Rejects with `NoNodeError`, and sets no watch, if it does not exist. */
-export const listExisting = (
-  client: CuratorFramework,
-  path: string,
-  { signal, watcher }: ListOptions = {},
-): Promise<ZnodeChildren> =>
-  client.getChildren(path, { signal, watcher, replyBytesMax: ANY_LENGTH.replyBytesMax, storingStat: true });
+export const listExisting = (client: CuratorFramework, path: string, options?: ReadOptions): Promise<ZnodeChildren> =>
+  // V8 has no fast path for an object literal that adds properties after a spread.
+  client.getChildren(path, Object.assign({}, options, WITH_STAT));
 
 /** Like {@link listExisting}, but a missing znode has no children. */
-export async function listWithStat(client: CuratorFramework, path: string, options?: ListOptions): Promise<Children> {
+export async function listWithStat(client: CuratorFramework, path: string, options?: ReadOptions): Promise<Children> {
   try {
     return await listExisting(client, path, options);
   } catch (error) {
@@ -33,7 +30,7 @@ export async function listWithStat(client: CuratorFramework, path: string, optio
 }
 
 /** Names of the children; none if the path doesn't exist. */
-export async function childrenOf(client: CuratorFramework, path: string, options?: ListOptions): Promise<string[]> {
+export async function childrenOf(client: CuratorFramework, path: string, options: ReadOptions = {}): Promise<string[]> {
   try {
     return (await listExisting(client, path, options)).children;
   } catch (error) {

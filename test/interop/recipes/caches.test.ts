@@ -1,5 +1,5 @@
 /** Caches on a real Apache ZooKeeper, with Java Curator's cache beside ours. */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   CREATOR_ALL_ACL,
   type CuratorFramework,
@@ -104,6 +104,20 @@ describe.skipIf(missing !== undefined)('on a real server', () => {
     await client.setData('/d', '2');
     await expect.poll(() => [cache.get('/d')?.value, node.getCurrentData()?.value]).toEqual(['2', '2']);
     await expect.poll(() => events.at(-1)).toBe('/d');
+  });
+
+  it('read a tree in batches only with smallValues, because the server obeys no limit', async () => {
+    const paths = Array.from({ length: 192 }, (_, at) => `/many/${at}`);
+    await client.transaction(['/many', ...paths].map((path) => client.op.create(path, { data: path })));
+    const multiRead = vi.spyOn(client.zookeeper, 'multiRead');
+    onTestFinished(() => multiRead.mockRestore());
+    const batchesOf = async (smallValues: boolean) => {
+      multiRead.mockClear();
+      const cache = open(await new CuratorCache(client, '/many', { serializer: string, smallValues }).start());
+      expect(paths.map((path) => cache.get(path)?.value)).toEqual(paths);
+      return multiRead.mock.settledResults.map(({ value }) => value.length).filter((reads) => reads > 1);
+    };
+    expect([await batchesOf(false), await batchesOf(true)]).toEqual([[], [32, 32, 32, 32, 32, 32]]);
   });
 
   it('leave no watch behind when they are closed', async () => {
