@@ -117,7 +117,7 @@ it('a stream ends at a reply that is too large, and exists$ reads no data', asyn
   expect(seen).toEqual([true, 'FrameTooLargeError']);
 });
 
-it('after an outage a tree reads the data and the children of each znode at most once', async () => {
+it('after an outage a tree reads each znode once, and lists only those with children', async () => {
   const { server, client, clock } = await connected();
   await client.ensurePath('/t/a');
   watch(client, '/t').tree$.subscribe();
@@ -127,7 +127,6 @@ it('after an outage a tree reads the data and the children of each znode at most
   await clock.advance(5000);
   expect(server.received.filter((each) => each.startsWith('get')).sort()).toEqual([
     'getChildren2 /t',
-    'getChildren2 /t/a',
     'getData /t',
     'getData /t/a',
   ]);
