@@ -129,7 +129,7 @@ async function runSeed(seed: number): Promise<Marks> {
   // No event tells of an ACL, so only a lost connection brings the hidden znodes back.
   if (hasAcls) faults.push({ direction: 'request', message: wire.messages.request + 1, kind: 'cut before' });
   const tree = Object.fromEntries(pathsFrom(run, ROOT).map((path) => [path, run.textAt(path)]));
-  await run.runFor(10 * QUIET_MS);
+  await run.runFor(8 * QUIET_MS);
 
   for (const follower of followers) {
     expect(follower.problems).toEqual([]);
