@@ -75,7 +75,7 @@ export class TreeReader {
   /** Undefined until the present server was asked. */
   #obeysLimit: boolean | undefined;
   /** Among large values, a batch would only cost a round trip. */
-  #wasLastRoundSmall = true;
+  #expectsSmall = true;
 
   constructor(
     root: string,
@@ -124,12 +124,14 @@ export class TreeReader {
         const isShort = stat.numChildren * NAME_BYTES <= SHORT_BYTES;
         lists.push({ kind: 'getChildren', path, joins: joins && isShort, onResult: onList });
       };
-      return { kind: 'getData', path, joins: joins && this.#wasLastRoundSmall, onResult };
+      return { kind: 'getData', path, joins: joins && this.#expectsSmall, onResult };
     };
     const calls = this.#send(pass, znodes.map(toRead));
     if (this.#isWorthProbing(pass, znodes)) calls.push(this.#probe(pass));
     await allOf(calls);
-    this.#wasLastRoundSmall = readBytes <= this.#batchBytesMax;
+    // Only the lists that are spared can pay for another such trip.
+    const mayTry = this.#expectsSmall || znodes.some((znode) => znode.lists);
+    this.#expectsSmall = mayTry && readBytes <= this.#batchBytesMax;
     if (lists.length > 0) await allOf(this.#send(pass, lists));
   }
 

@@ -155,6 +155,16 @@ describe('large values among small siblings', () => {
     expect(leftOut).toEqual(['/zookeeper/limits', ...large.slice(1)]);
   });
 
+  it('end the batches of entries$, so that they cost it one round trip at most', async () => {
+    const { run } = await withLarge();
+    await plant(run, below('/t', 200, 'more'));
+    const multiRead = vi.spyOn(run.client.zookeeper, 'multiRead');
+    let count = 0;
+    await run.perform(() => watch(run.client, '/t').entries$.subscribe(({ size }) => (count = size)));
+    await run.runUntil(() => count > 0, 60_000);
+    expect([count, multiRead.mock.calls.map(([reads]) => reads.length)]).toEqual([400, [1, 32, 32]]);
+  });
+
   it('never join a batch on a server that knows no limit, also after a lost connection', async () => {
     const { run, faults } = await withLarge();
     const multiRead = dropLimits(run.client);
