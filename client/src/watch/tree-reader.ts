@@ -129,8 +129,9 @@ export class TreeReader {
     const calls = this.#send(pass, znodes.map(toRead));
     if (this.#isWorthProbing(pass, znodes)) calls.push(this.#probe(pass));
     await allOf(calls);
-    // Only the lists that are spared can pay for another such trip.
-    const mayTry = this.#expectsSmall || znodes.some((znode) => znode.lists);
+    // Only a round that has spared the trip for its lists can pay for another try.
+    const hasSpared = lists.length === 0 && znodes.some((znode) => znode.lists);
+    const mayTry = this.#expectsSmall || hasSpared;
     this.#expectsSmall = mayTry && readBytes <= this.#batchBytesMax;
     if (lists.length > 0) await allOf(this.#send(pass, lists));
   }
