@@ -256,6 +256,15 @@ export class AuthFailedError extends ZooKeeperError {
   override readonly code = 'AUTH_FAILED';
 }
 
+/**
+ * The folder of a `file:` connect string is damaged, full, forbidden, shared with other machines, or was deleted. `connect`
+ * rejects with it. A started client emits it as an `error` event, and keeps trying.
+ */
+export class FolderError extends ZooKeeperError {
+  override readonly name = 'FolderError';
+  override readonly code = 'FOLDER_UNUSABLE';
+}
+
 /** The client refused a server's certificate, or a server refused the TLS handshake. The message names the certificate, host name or date. */
 export class TlsError extends ZooKeeperError {
   override readonly name = 'TlsError';
@@ -293,6 +302,7 @@ shareClasses({
   SessionExpiredError,
   ClientClosedError,
   AuthFailedError,
+  FolderError,
   TlsError,
 });
 
@@ -307,6 +317,7 @@ export type FailureCode =
   | 'ILLEGAL_STATE'
   | 'SESSION_FAILED'
   | 'TLS_FAILED'
+  | 'FOLDER_UNUSABLE'
   | 'CLIENT_CLOSED';
 
 /**

@@ -67,6 +67,7 @@ export {
   EphemeralOnLocalSessionError,
   type ErrorDetails,
   errorFromCode,
+  FolderError,
   FrameTooLargeError,
   hasCode,
   InvalidAclError,

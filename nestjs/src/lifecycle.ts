@@ -11,7 +11,7 @@
 import type { InjectionToken } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { type CuratorFramework, hasCode, IllegalStateError } from 'zookeeper-client-ts';
-import { closeAtExit, JOBS_MS, workloadOf } from 'zookeeper-client-ts/internal';
+import { closeAtExit, JOBS_MS, outlastProcess, workloadOf } from 'zookeeper-client-ts/internal';
 import type { LeaderHandle } from 'zookeeper-recipes-ts';
 import { findDecorated } from './discovery.ts';
 import type { CuratorModuleOptions } from './options.ts';
@@ -73,7 +73,10 @@ export class ClientHooks {
   constructor(client: CuratorFramework, options: CuratorModuleOptions, container: ModulesContainer) {
     this.#client = client;
     for (const module of modulesWith(container, ClientHooks)) module.distance = Number.POSITIVE_INFINITY;
-    if (!(options.closeAtExit ?? true)) return;
+    if (!(options.closeAtExit ?? true)) {
+      outlastProcess(client);
+      return;
+    }
     const undo = closeAtExit(client);
     client.on('lifecycle', () => (client.lifecycle === 'STOPPED' ? undo() : undefined));
   }

@@ -1,2 +1,3 @@
-/** The entry point `zookeeper-server-ts/internal`: what the simulator shares with the server. Any version may change it. */
+/** The entry point `zookeeper-server-ts/internal`: what the simulator and `embedded` need. Any version may change it. */
+export { hostFolder } from './node/embedded/folder-host.ts';
 export { systemHash } from './node/system-hash.ts';

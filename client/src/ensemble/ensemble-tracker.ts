@@ -7,6 +7,7 @@
  */
 import { EventType } from 'zookeeper-protocol-ts';
 import { describeError, type Logger, log } from '../logger.ts';
+import { splitConnectString } from '../session/connect-string.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { toHostList } from './ensemble-config.ts';
@@ -70,8 +71,7 @@ export class EnsembleTracker {
     if (hosts === undefined) return;
     this.#hasCommittedList = !isReadOnly;
     const before = this.#provider.getConnectionString();
-    const slash = before.indexOf('/');
-    const connectString = slash === -1 ? hosts : hosts + before.slice(slash);
+    const connectString = hosts + splitConnectString(before)[1];
     if (connectString === before) return;
     if (before !== this.#lastSet) this.#named = before;
     this.#lastSet = connectString;

@@ -33,6 +33,10 @@ export function closeAtExit(client: CuratorFramework): () => void {
   };
 }
 
+/** For `closeAtExit: false`. A client of an earlier version knows no folders. */
+export const outlastProcess = (client: Partial<Pick<CuratorFramework, 'outlastProcess'>>): void =>
+  client.outlastProcess?.();
+
 /** Simulated time can't pass inside an event, so nobody waits for an answer, or dials again. */
 function closeAtSimulatedExit(client: CuratorFramework): () => void {
   const onEnd = (): void => {

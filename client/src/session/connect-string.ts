@@ -1,10 +1,11 @@
 /**
  * The connect string: `host[:port],host[:port],…[/chroot]`, as Apache ZooKeeper's clients read it
  * (`ConnectStringParser`, `NetUtils`). An IPv6 address needs brackets. The chroot is a path below which all of the
- * client's paths lie.
+ * client's paths lie. `file:PATH[#/chroot]` names a folder instead.
  */
-import { type InvalidPathError, validatePath } from 'zookeeper-protocol-ts';
+import { type InvalidPathError, toError, validatePath } from 'zookeeper-protocol-ts';
 import { InvalidConnectStringError } from '../errors.ts';
+import { isFolder, splitFolderString, toFolderPath, toFolderString } from '../folder/folder-string.ts';
 import { nameOfKind } from '../usage-warnings.ts';
 import type { HostAddress } from './transport.ts';
 
@@ -27,20 +28,52 @@ export function parseConnectString(connectString: string): ConnectString {
       `the connect string must be a string, not ${nameOfKind(connectString)}: ${advice}`,
     );
   }
-  const slash = connectString.indexOf('/');
-  const list = slash === -1 ? connectString : connectString.slice(0, slash);
+  const [servers, chroot] = splitConnectString(connectString);
+  const hosts = namesFolder(connectString) ? [parseFolder(servers, connectString)] : parseHosts(servers, connectString);
+  return { hosts, chroot: chroot === '' ? '/' : parseChroot(chroot.trim(), connectString) };
+}
+
+export const namesFolder = (connectString: string): boolean => splitFolderString(connectString) !== undefined;
+
+/** Both parts as they are written. The chroot may be empty. */
+export function splitConnectString(connectString: string): [servers: string, chroot: string] {
+  const slash = `${connectString}/`.indexOf('/');
+  return splitFolderString(connectString) ?? [connectString.slice(0, slash), connectString.slice(slash)];
+}
+
+export const joinConnectString = (servers: string, chroot: string): string =>
+  chroot !== '' && namesFolder(servers) ? `${servers}#${chroot}` : servers + chroot;
+
+/** Makes the path of a folder absolute, so that a later `chdir` moves no client. */
+export function pinConnectString(connectString: string): string {
+  const [folder, chroot = ''] = splitFolderString(connectString) ?? [];
+  return folder === undefined ? connectString : joinConnectString(parseFolder(folder, connectString).host, chroot);
+}
+
+/** `host:port`, with brackets around an IPv6 address, or the string of a folder: how a host is named in messages. */
+export function hostName(address: HostAddress): string {
+  const { host, port } = address;
+  if (isFolder(address)) return host;
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+function parseFolder(folder: string, connectString: string): HostAddress {
+  try {
+    return { host: toFolderString(toFolderPath(folder)), port: 0 };
+  } catch (error) {
+    throw invalid(connectString, `write a folder as file:./data or file:/var/data (${toError(error).message})`);
+  }
+}
+
+function parseHosts(list: string, connectString: string): HostAddress[] {
   const hosts = list
     .split(',')
     .map((part) => part.trim())
     .filter((part) => part !== '')
     .map((part) => parseHost(part, connectString));
   if (hosts.length === 0) throw invalid(connectString, 'it names no host');
-  return { hosts, chroot: slash === -1 ? '/' : parseChroot(connectString.slice(slash).trim(), connectString) };
+  return hosts;
 }
-
-/** `host:port`, with brackets around an IPv6 address: how a host is named in messages. */
-export const hostName = ({ host, port }: HostAddress): string =>
-  host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 
 function parseHost(part: string, connectString: string): HostAddress {
   const match = /^(?:\[([0-9A-Fa-f:.%\w]+)\]|([^:[\]\s]+))(?::(\d{1,5}))?$/.exec(part);

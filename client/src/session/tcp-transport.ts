@@ -1,11 +1,13 @@
 /** The production ports: TCP through node:net, and the system's monotonic clock. */
 
 import { lookup } from 'node:dns';
-import { createConnection, type Socket } from 'node:net';
+import { createConnection, Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import { errorsIn, holdProcess, letGo } from 'zookeeper-protocol-ts';
+import { isFolder, toFolderPath } from '../folder/folder-string.ts';
+import { describeHost, reachFolder } from '../folder/reach-folder.ts';
 import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import type { Clock, Connection, ConnectionHandler, Ports, Timer, Transport } from './transport.ts';
 
@@ -96,11 +98,13 @@ function startFakeTimer(ms: number, run: () => void): Timer {
   return { cancel: () => clearTimeout(timeout) };
 }
 
-/** Plain TCP. A name that can't be resolved is reported like a host that can't be reached. */
+/** Plain TCP, or the socket of a folder. A name that can't be resolved is reported like a host that can't be reached. */
 export const tcpTransport: Transport = {
   resolve: lookUp,
   connect: ({ host, port }, handler) =>
-    new SocketConnection(createConnection({ host, port, noDelay: true }), 'connect', handler),
+    isFolder({ host, port })
+      ? new FolderConnection(toFolderPath(host), handler)
+      : new SocketConnection(createConnection({ host, port, noDelay: true }), 'connect', handler),
 };
 
 /**
@@ -177,6 +181,21 @@ export class SocketConnection implements Connection {
       letGo(this.#socket);
       this.#socket.unref();
     }
+  }
+}
+
+/** It opens when the folder has a host. */
+class FolderConnection extends SocketConnection {
+  readonly #folder: string;
+
+  constructor(folder: string, handler: ConnectionHandler) {
+    super(new Socket(), 'connect', handler);
+    this.#folder = folder;
+    void reachFolder(folder, this.socket);
+  }
+
+  get waitsFor(): string {
+    return describeHost(this.#folder);
   }
 }
 

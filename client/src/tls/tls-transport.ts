@@ -5,6 +5,7 @@ import { codeOf, toError } from 'zookeeper-protocol-ts';
 import { askingTransport } from '../asking-transport.ts';
 import { InvalidArgumentError, TlsError } from '../errors.ts';
 import { isPromise } from '../events/event-source.ts';
+import { isFolder } from '../folder/folder-string.ts';
 import { SocketConnection, simulatedPorts, tcpTransport } from '../session/tcp-transport.ts';
 import type { Connection, ConnectionHandler, Transport } from '../session/transport.ts';
 import { explainFailure, type Handshake } from './handshake-failure.ts';
@@ -24,6 +25,7 @@ export function withTls(transport: Transport, tls: ClientTls | undefined): Trans
     option: 'tls',
     ask: toAsk(tls),
     connect: (options, { host, port }, handler, name = host) => {
+      if (isFolder({ host, port })) throw new Error('a folder has no TLS: leave the option tls out');
       latestOptions.set(secure, options);
       const named = withServerName(options, name);
       const socket = loadTls()

@@ -2,6 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
 import type { HostAddress } from 'zookeeper-client-ts';
+import { isFolder } from 'zookeeper-client-ts/internal';
 import { parseConnectString, toHostList } from 'zookeeper-client-ts/tools';
 
 export interface ListedMember {
@@ -51,6 +52,7 @@ export async function locate(members: readonly ListedMember[], named: readonly H
 
 /** The same for two names of one address. It goes by IPv4, because a name such as localhost may also have an IPv6 address. */
 export async function placeOf({ host, port }: HostAddress): Promise<string> {
+  if (isFolder({ host, port })) return host;
   const found = await lookup(host, { all: true, family: 4 }).catch(() => [{ address: host }]);
   return `${found.map(({ address }) => address).sort()} ${port}`;
 }

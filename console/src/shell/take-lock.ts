@@ -21,7 +21,10 @@ export async function reachServers(
   const stepMs = connectMsOf(options);
   for (let timeoutMs = stepMs, isFirst = true; ; isFirst = false) {
     try {
-      return await openClient(options, { canBeReadOnly: false, proveLease, timeoutMs, signal });
+      const client = await openClient(options, { canBeReadOnly: false, proveLease, timeoutMs, signal });
+      // The command outlives a killed `zkcli` for some seconds, so the lock must too.
+      client.outlastProcess();
+      return client;
     } catch (error) {
       timeoutMs = Math.ceil(Math.min(until - performance.now(), stepMs));
       if (!hasCode(error, 'CONNECTION_LOSS') || timeoutMs <= 0) throw error;

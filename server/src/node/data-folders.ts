@@ -9,7 +9,8 @@ import { saveEpoch } from '../storage/epoch-files.ts';
 import { logsInOrder } from '../storage/log-replay.ts';
 import { snapshotsIn } from '../storage/snapshot-format.ts';
 import { StorageError } from '../storage/storage-error.ts';
-import { FileDisk } from './file-disk.ts';
+import { type FileChanges, FileDisk } from './file-disk.ts';
+import { DATA_FILE_MODE } from './file-modes.ts';
 import { type FolderLock, lockFolder } from './lock/folder-lock.ts';
 
 /** `dataDir` and `dataLogDir` keep their files in this subfolder, as in Apache ZooKeeper. */
@@ -47,14 +48,21 @@ export class DataFolders implements OpenFolders {
    * @param startsServer false for a tool, which may find no data and doesn't use up the file `initialize`
    * @throws StorageError when a folder can't be used, or another server uses it
    */
-  static async open(config: DataFolderConfig, runLog: RunLog, { startsServer = true } = {}): Promise<DataFolders> {
+  static async open(
+    config: DataFolderConfig,
+    runLog: RunLog,
+    { startsServer = true, changes }: { readonly startsServer?: boolean; readonly changes?: FileChanges } = {},
+  ): Promise<DataFolders> {
     const configDisk = configDiskOf(config, runLog);
     const names = [config.dataLogDir, config.dataDir].map(versionFolder);
     if (!config.createsFolders) names.forEach(requireFolder);
     const markers = startsServer ? markersOf(config) : [];
     const needsMarker = startsServer && !config.createsDatabase && isEmpty(config);
     if (needsMarker && markers.length === 0) reportUninitialized(config, runLog);
-    const [logDisk, snapshotDisk] = names.map((name) => new FileDisk(name)) as [FileDisk, FileDisk];
+    const [logDisk, snapshotDisk] = names.map((name) => new FileDisk(name, DATA_FILE_MODE, changes)) as [
+      FileDisk,
+      FileDisk,
+    ];
     // One folder may have several names. Lock in the order of the real paths, so that two servers can't deadlock.
     const folders = [...new Set(names.map((name) => realpathSync(name)))].sort();
     const locks: FolderLock[] = [];
@@ -68,7 +76,7 @@ export class DataFolders implements OpenFolders {
       for (const lock of locks) await lock.release();
       throw error;
     }
-    const noteDisk = noteDiskOf(config);
+    const noteDisk = noteDiskOf(config, changes);
     const disks = {
       ...{ logDisk, snapshotDisk: folders.length === 1 ? logDisk : snapshotDisk },
       ...(noteDisk === undefined ? {} : { noteDisk }),
@@ -125,9 +133,9 @@ function configDiskOf(config: DataFolderConfig, runLog: RunLog): FileDisk | unde
 }
 
 /** Opens `dataDir` itself, or returns undefined if it isn't writable. Only `version-2` has to be. */
-function noteDiskOf({ dataDir }: DataFolderConfig): FileDisk | undefined {
+function noteDiskOf({ dataDir }: DataFolderConfig, changes: FileChanges | undefined): FileDisk | undefined {
   try {
-    return new FileDisk(dataDir);
+    return new FileDisk(dataDir, DATA_FILE_MODE, changes);
   } catch {
     return undefined;
   }

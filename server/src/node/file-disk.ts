@@ -10,6 +10,21 @@ import { isRegularFile } from './lock/pid-file.ts';
 import { countBuffered } from './spent-buffers.ts';
 import { nextTick, setImmediate } from './time/real-timers.ts';
 
+/** The calls of `node:fs` that change files in the thread pool. */
+export interface FileChanges {
+  rename(from: string, to: string, done: Done): void;
+  unlink(path: string, done: Done): void;
+  ftruncate(descriptor: number, size: number, done: Done): void;
+  write(
+    descriptor: number,
+    bytes: Uint8Array,
+    from: number,
+    length: number,
+    offset: number,
+    done: (error: Error | null, written: number) => void,
+  ): void;
+}
+
 /**
  * The {@link Disk} of a real machine: a folder of the file system. Syncs, truncations and large writes run on Node's
  * thread pool; small writes, and what only happens at start-up, are synchronous. On success Deno calls back with
@@ -22,12 +37,14 @@ export class FileDisk implements Disk {
   #descriptor: number | undefined;
   readonly #operations: Operations;
   readonly #fileMode: number;
+  readonly #changes: FileChanges;
 
   /**
    * Creates the folder if it is missing.
    * @throws StorageError FOLDER_UNUSABLE when it can't be created, is not a folder, or may not be written
    */
-  constructor(folder: string, fileMode = DATA_FILE_MODE) {
+  constructor(folder: string, fileMode = DATA_FILE_MODE, changes: FileChanges = fs) {
+    this.#changes = changes;
     this.#fileMode = fileMode;
     this.name = folder;
     this.#operations = new Operations(`the folder ${folder}`);
@@ -51,19 +68,20 @@ export class FileDisk implements Disk {
   open(name: string, use?: 'read'): DiskFile {
     this.#operations.requireOpen();
     const path = join(this.name, name);
-    return new OpenFile(path, openDescriptor(path, this.#fileMode, use), this.#operations);
+    return new OpenFile(path, openDescriptor(path, this.#fileMode, use), this.#operations, this.#changes);
   }
 
   rename(from: string, to: string, done: Done): void {
     const finished = this.#operations.begin(done);
     const rename = (renamed: Done): void =>
-      fs.rename(join(this.name, from), join(this.name, to), (error) => renamed(error ?? null));
+      this.#changes.rename(join(this.name, from), join(this.name, to), (error) => renamed(error ?? null));
     if (finished !== undefined) patiently(rename, finished);
   }
 
   remove(name: string, done: Done): void {
     const finished = this.#operations.begin(done);
-    const remove = (removed: Done): void => fs.unlink(join(this.name, name), (error) => removed(error ?? null));
+    const remove = (removed: Done): void =>
+      this.#changes.unlink(join(this.name, name), (error) => removed(error ?? null));
     if (finished !== undefined) patiently(remove, finished);
   }
 
@@ -95,7 +113,7 @@ export class FileDisk implements Disk {
 
   /** Another disk for the same folder, which stays open when this one is closed. */
   reopened(): FileDisk {
-    return new FileDisk(this.name, this.#fileMode);
+    return new FileDisk(this.name, this.#fileMode, this.#changes);
   }
 
   /** From now on every change is refused. Resolves when those under way are done. */
@@ -248,11 +266,13 @@ class OpenFile implements DiskFile {
   /** Nothing was written from here to the end of the file. */
   #holeStart: number;
   readonly #ofFolder: Operations;
+  readonly #changes: FileChanges;
   /** The descriptor stays open after `close` until these operations have finished in the thread pool. */
   readonly #operations: Operations;
   #isClosed = false;
 
-  constructor(path: string, descriptor: number, ofFolder: Operations) {
+  constructor(path: string, descriptor: number, ofFolder: Operations, changes: FileChanges) {
+    this.#changes = changes;
     this.#path = path;
     this.#watched = new WatchedPath(path);
     this.#ofFolder = ofFolder;
@@ -317,7 +337,7 @@ class OpenFile implements DiskFile {
 
   /** Writes all bytes, continuing after a short write. */
   #writeFrom(offset: number, bytes: Uint8Array, finished: Done): void {
-    fs.write(this.#descriptor, bytes, 0, bytes.length, offset, (error, written) => {
+    this.#changes.write(this.#descriptor, bytes, 0, bytes.length, offset, (error, written) => {
       if (error) return finished(error);
       this.#size = Math.max(this.#size, offset + written);
       if (written === bytes.length) return finished(null);
@@ -334,7 +354,7 @@ class OpenFile implements DiskFile {
   truncate(size: number, done: Done): void {
     const finished = this.#begin(done);
     if (finished === undefined) return;
-    fs.ftruncate(this.#descriptor, size, (error) => {
+    this.#changes.ftruncate(this.#descriptor, size, (error) => {
       if (error) return finished(error);
       this.#size = size;
       this.#holeStart = Math.min(this.#holeStart, size);

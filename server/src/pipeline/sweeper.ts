@@ -55,6 +55,11 @@ export class Sweeper {
     this.#isCheckDue = true;
   }
 
+  /** For a server that may not live until its first check. */
+  checkNow(): void {
+    this.#isCheckDue = true;
+  }
+
   /** For a testing clock: the time until the first check that will find something. */
   idleMs(): Millis {
     if (this.#underWay > 0 || this.wantsTurn) return 0;

@@ -1,5 +1,6 @@
 /** The ports that `connect` gets inside a guest. They report each request, so that a fault can be aimed at it. */
 import type { Connection, ConnectionHandler, HostAddress, Ports } from 'zookeeper-client-ts';
+import { isFolder } from 'zookeeper-client-ts/internal';
 import { isOpCode, opCodeName } from 'zookeeper-protocol-ts';
 import type { Guest } from './guest.ts';
 
@@ -13,6 +14,9 @@ export interface ClientObserver {
 const XID_AT = 4;
 const TYPE_AT = 8;
 const SESSION_TIMEOUT_AT = 16;
+
+/** The world's first server stands in for the host of every folder. */
+const FOLDER_HOST: HostAddress = { host: 'zk1', port: 2181 };
 
 export function clientPortsOf(guest: Guest, observer: ClientObserver): Ports {
   const { clock, random } = guest.process;
@@ -39,7 +43,7 @@ export function clientPortsOf(guest: Guest, observer: ClientObserver): Ports {
 
 function connect(guest: Guest, observer: ClientObserver, address: HostAddress, handler: ConnectionHandler): Connection {
   if (guest.isDead) return { write: () => undefined, close: () => undefined };
-  const connection = guest.process.network.connect(address, {
+  const connection = guest.process.network.connect(isFolder(address) ? FOLDER_HOST : address, {
     onOpen: () => handler.onOpen(),
     onBytes: (bytes) => handler.onBytes(bytes),
     onClose: (error) => {

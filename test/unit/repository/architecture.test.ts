@@ -23,6 +23,7 @@ const packages = {
   client: {
     imports: [
       'zookeeper-protocol-ts',
+      'zookeeper-protocol-ts/folder/internal',
       'zookeeper-protocol-ts/internal',
       'zookeeper-protocol-ts/tls',
       'rxjs',
@@ -44,7 +45,12 @@ const packages = {
     commands: [],
   },
   server: {
-    imports: ['zookeeper-protocol-ts', 'zookeeper-protocol-ts/internal', 'zookeeper-protocol-ts/tls'],
+    imports: [
+      'zookeeper-protocol-ts',
+      'zookeeper-protocol-ts/folder/internal',
+      'zookeeper-protocol-ts/internal',
+      'zookeeper-protocol-ts/tls',
+    ],
     commands: ['node/file-tools/txnlog-tool.ts', 'node/file-tools/snapshot-tool.ts'],
   },
   console: {
@@ -86,7 +92,7 @@ const machine = [
   // It stands between users' code and the real machine.
   /^simulator\//,
   /^console\/src\/(?!(site|kind|recipe)\/)/,
-  /^(server\/src\/node|client\/src\/(cli|exit)|(client|protocol)\/src\/tls)\//,
+  /^(server\/src\/node|client\/src\/(cli|exit)|(client|protocol)\/src\/(folder|tls))\//,
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics|channels\/publisher)\.ts$/,
   /^recipes\/src\/telemetry\/(diagnostics|subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
@@ -116,14 +122,14 @@ const layers: Record<PackageName, readonly string[]> = {
     'codec framing',
     'records',
     'operations',
-    'index internal tls',
+    'folder index internal tls',
   ],
   client: [
     'async-scopes channels churn-map connection-state errors failure get-or-create limits listener-list name-suggestions',
     'check-methods failure-table',
     'call-site deserialization-error logger on-abort retry usage-warnings',
     'failure-line',
-    'events features schema',
+    'events features folder schema',
     'session',
     'asking-transport test-time',
     'drain',

@@ -11,6 +11,8 @@ const RECONNECT_SPREAD_MS = 1000;
 const SAME_HOST_MS = 1000;
 /** The longest of these pauses together. */
 const PAUSE_MS_MAX = CLEAN_UP_MS + RECONNECT_SPREAD_MS + SAME_HOST_MS;
+/** The longest pause for a folder. Its host changes whenever a process ends, and no crowd has to be spread out. */
+const FOLDER_PAUSE_MS = 100;
 /** A ping is sent after this time without sending, however long the session timeout. */
 const PING_INTERVAL_MS_MAX = 10_000;
 
@@ -58,6 +60,7 @@ export class Backoff {
     now,
     hasReachedServer,
     isRound,
+    isFolder = false,
     sessionTimeoutMs,
     random,
   }: {
@@ -65,6 +68,7 @@ export class Backoff {
     readonly hasReachedServer: boolean;
     /** Whether the next host is the last connected one, or the first one again. */
     readonly isRound: boolean;
+    readonly isFolder?: boolean;
     readonly sessionTimeoutMs: number;
     readonly random: () => number;
   }): number {
@@ -77,6 +81,7 @@ export class Backoff {
       this.#connectedAt = undefined;
     }
     if (this.#step === 0) return 0;
+    if (isFolder) return FOLDER_PAUSE_MS;
     // Clients that have lost the same server are spread out, also in their next sessions.
     const spreadMs = hasReachedServer || this.#losses > 0 ? Math.floor(random() * RECONNECT_SPREAD_MS) : 0;
     const pauseMs = CLEAN_UP_MS + spreadMs + (isRound ? SAME_HOST_MS : 0);

@@ -1,17 +1,6 @@
-import {
-  accessSync,
-  closeSync,
-  constants,
-  openSync,
-  readdirSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { accessSync, constants, readdirSync, realpathSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { withShortPath } from 'zookeeper-protocol-ts/folder/internal';
 import { newFolderUserName } from './folder-user.ts';
 import { connectLocally, type LocalPeer, listenLocally } from './local-socket.ts';
 
@@ -147,33 +136,5 @@ function remove(path: string): void {
     rmSync(path, { force: true });
   } catch {
     // This user may not write the folder. A dead socket blocks nobody.
-  }
-}
-
-/** The longest socket path that every system supports. Node silently truncates a longer one. */
-const SOCKET_PATH_BYTES_MAX = 103;
-
-const fitsSocket = (path: string): boolean => Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX;
-
-/** Gives a path to a socket that is short enough, and valid until the work is done. */
-async function withShortPath<T>(place: string, name: string, work: (path: string) => Promise<T>): Promise<T> {
-  const path = join(place, name);
-  if (fitsSocket(path)) return work(path);
-  if (process.platform === 'linux') {
-    const descriptor = openSync(place, 'r');
-    try {
-      return await work(`/proc/self/fd/${descriptor}/${name}`);
-    } finally {
-      closeSync(descriptor);
-    }
-  }
-  const ticket = newFolderUserName().slice(0, 15);
-  // On macOS, a user's temporary folder alone takes 48 bytes.
-  const link = join(fitsSocket(join(tmpdir(), ticket, name)) ? tmpdir() : '/tmp', ticket);
-  symlinkSync(place, link);
-  try {
-    return await work(join(link, name));
-  } finally {
-    rmSync(link);
   }
 }

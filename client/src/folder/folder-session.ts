@@ -1,0 +1,115 @@
+/**
+ * What a session does in a folder, beside its connection.
+ *
+ * It shows a **sign**: a socket on which its thread listens. The system closes that when the thread ends in any way, and
+ * keeps it open for a frozen one. The host ends the session as soon as the sign refuses, and removes the file.
+ *
+ * What must always hold: a sign closes only when the session is over for this process. A missing sign proves nothing, so
+ * the session then ends by its timeout.
+ */
+import { createServer, type Server, type Socket } from 'node:net';
+import type { SessionId } from 'zookeeper-protocol-ts';
+import { RunFolder, type RunName, toSessionName } from 'zookeeper-protocol-ts/folder/internal';
+import { FolderError, hasCode } from '../errors.ts';
+import { toFolderPath } from './folder-string.ts';
+
+interface Sign {
+  readonly run: RunFolder;
+  readonly name: RunName;
+  readonly listener: Server;
+  /** The host keeps a connection, whose end makes it look again. */
+  readonly peers: Set<Socket>;
+}
+
+export class FolderSession {
+  /** The folder of the latest connection. */
+  #visited: { readonly folder: string; readonly id: string | undefined } | undefined;
+  #sign: Sign | undefined;
+  #showsSign = true;
+  /** The failure that was reported in this outage. */
+  #reported: string | undefined;
+  readonly #report: (error: FolderError) => void;
+
+  constructor(report: (error: FolderError) => void) {
+    this.#report = report;
+  }
+
+  /** @param server the folder's string */
+  onConnected(server: string, sessionId: SessionId): void {
+    const folder = toFolderPath(server);
+    this.#visited = { folder, id: idOf(folder) };
+    this.#reported = undefined;
+    if (this.#showsSign && this.#sign === undefined) this.#show(new RunFolder(folder), sessionId);
+  }
+
+  #show(run: RunFolder, sessionId: SessionId): void {
+    const peers = new Set<Socket>();
+    const listener = createServer((peer) => {
+      peers.add(peer.unref().resume());
+      // Its `close` follows each error.
+      peer.on('error', () => undefined).on('close', () => peers.delete(peer));
+    });
+    // A connection could not be accepted: the sign is there all the same.
+    listener.on('error', () => undefined).unref();
+    const sign = { run, name: toSessionName('session', sessionId), listener, peers };
+    this.#sign = sign;
+    run
+      .listen(sign.name, listener, () => this.#sign === sign)
+      // As on a full disk. The session does without a sign until its next connection.
+      .catch(() => this.#sign === sign && this.#closeSign());
+  }
+
+  /** An attempt to connect has failed. A folder that can't be used is reported once for each reason. */
+  onFailure(error: Error): void {
+    if (!hasCode<FolderError>(error, 'FOLDER_UNUSABLE') || error.message === this.#reported) return;
+    this.#reported = error.message;
+    this.#report(error);
+  }
+
+  /** Whether the folder of the latest connection is gone, and the session with it. It says so once, and reports it. */
+  isGone(): boolean {
+    const { folder, id } = this.#visited ?? {};
+    if (folder === undefined || id === undefined || (idOf(folder) ?? id) === id) return false;
+    this.#visited = undefined;
+    this.#report(
+      new FolderError(
+        `the folder ${folder} was deleted or replaced while it was in use. Its znodes, jobs and locks are gone, and ` +
+          'fencing tokens start again. Stop all processes before you delete or move a folder',
+      ),
+    );
+    return true;
+  }
+
+  /** Removes the sign for good, because the session's work may go on without this process. */
+  outlastProcess(): void {
+    this.#showsSign = false;
+    try {
+      this.#sign?.run.remove(this.#sign.name);
+    } catch {
+      // A sign that stays must go on listening.
+      return;
+    }
+    this.#closeSign();
+  }
+
+  /** The program knows that the session is over. If the server has not heard of that, it sees it now. */
+  onEnded(): void {
+    this.#closeSign();
+  }
+
+  #closeSign(): void {
+    this.#sign?.listener.close();
+    for (const peer of this.#sign?.peers ?? []) peer.destroy();
+    this.#sign = undefined;
+  }
+}
+
+/** Empty if the folder is gone; undefined if it can't be read. */
+function idOf(folder: string): string | undefined {
+  try {
+    return new RunFolder(folder).read('id') ?? '';
+  } catch {
+    // The next attempt to connect reports why.
+    return undefined;
+  }
+}
