@@ -16,7 +16,7 @@ export function splitFolderString(connectString: string): [folder: string, chroo
 export const toFolderPath = (folder: string): string =>
   resolve(folder.startsWith(`${PREFIX}//`) ? fileURLToPath(folder) : folder.slice(PREFIX.length));
 
-/** @param path absolute. A URL takes its place where a part of it would be read as a chroot, or as a URL. */
+/** @param path absolute. A URL takes its place where a part of it would be read as a chroot. */
 export const toFolderString = (path: string): string =>
   path.includes('#/') ? pathToFileURL(path).href : PREFIX + path;
 

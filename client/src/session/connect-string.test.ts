@@ -1,6 +1,8 @@
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 import { InvalidConnectStringError } from '../errors.ts';
-import { hostName, parseConnectString } from './connect-string.ts';
+import { hostName, parseConnectString, pinConnectString } from './connect-string.ts';
 
 test.each([
   ['zk1', [{ host: 'zk1', port: 2181 }], '/'],
@@ -14,6 +16,9 @@ test.each([
     '/',
   ],
   ['10.0.0.1:2181/app/one', [{ host: '10.0.0.1', port: 2181 }], '/app/one'],
+  ['file', [{ host: 'file', port: 2181 }], '/'],
+  ['file:2182/app', [{ host: 'file', port: 2182 }], '/app'],
+  ['file:2182 ,', [{ host: 'file', port: 2182 }], '/'],
   ['zk1/', [{ host: 'zk1', port: 2181 }], '/'],
   [
     '[::1]:2183,[fe80::1%eth0]',
@@ -35,12 +40,29 @@ test.each([
   ['zk1:65536', 'the port of "zk1:65536" is not 1–65535'],
   ['zk1:port', '"zk1:port" is not host:port'],
   ['::1', '"::1" is not host:port (an IPv6 address needs brackets)'],
+  ['file:', '"file:" is not host:port'],
+  ['file:#/app', '"file:#" is not host:port'],
+  ['file:///a%2Fb', 'write a folder as file:./data'],
+  ['file:./data#/app/', 'its chroot is an invalid path "/app/"'],
   ['zk1 zk2', '"zk1 zk2" is not host:port'],
   ['zk1/app/', 'its chroot is an invalid path "/app/": it must not end with /'],
   ['zk1//app', 'its chroot is an invalid path "//app": it has an empty component'],
 ])('%j is refused with the reason', (connectString, reason) => {
   expect(() => parseConnectString(connectString)).toThrow(InvalidConnectStringError);
   expect(() => parseConnectString(connectString)).toThrow(reason);
+});
+
+test.each([
+  ['file:./data', 'data', ''],
+  ['file:data/', 'data', ''],
+  ['file:2181x/a, b', '2181x/a, b', ''],
+  ['file:./a#b#/app/one', 'a#b', '/app/one'],
+  [`${pathToFileURL('my data')}#/app`, 'my data', '/app'],
+])('%j names a folder by its absolute path', (connectString, path, chroot) => {
+  const folder = `file:${resolve(path)}`;
+  const parsed = parseConnectString(connectString);
+  expect([parsed.hosts.map(hostName), parsed.chroot]).toEqual([[folder], chroot || '/']);
+  expect(pinConnectString(connectString)).toBe(chroot ? `${folder}#${chroot}` : folder);
 });
 
 test('what is not a string is refused', () => {

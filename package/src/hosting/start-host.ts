@@ -1,7 +1,7 @@
 /** Starts the thread that hosts a folder, in the one process that gets the turn. */
 import { chmodSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { Worker } from 'node:worker_threads';
 import { debugLogger, toFolderError } from 'zookeeper-client-ts/internal';
@@ -70,7 +70,8 @@ function ownerOf(path: string): number | undefined {
 }
 
 function prepare(folder: string, run: RunFolder): void {
-  mkdirSync(folder, { recursive: true });
+  mkdirSync(dirname(folder), { recursive: true });
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
   const reason = whyShared(folder);
   if (reason !== undefined) {
     const remedy = 'Take a folder on a local disk, or run zkserver';

@@ -1,4 +1,5 @@
 /** The life of a simulated process, and its calls of services. */
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
 import { closeOnSignals, connect } from 'zookeeper-client-ts';
@@ -12,6 +13,25 @@ vi.spyOn(console, 'warn').mockImplementation(() => undefined);
 const once = (body) => simulate({ seeds: 1 }, body);
 const seconds = () => (Date.now() / 1000) % 3600;
 const ticking = () => void setInterval(() => console.log(seconds()), 1000);
+
+it.each([1, 3])('the ensemble of %i stands in for a folder, whose chroot stays', (size) =>
+  once(async (world) => {
+    await using outside = await connect(await world.ensemble(size));
+    await outside.create('/app');
+    const a = world.process('a', async () => {
+      const client = await connect('file:./no such folder#/app');
+      await sleep(1000);
+      client.zookeeper.abandon();
+      await client.create('/made');
+      await client.close();
+    });
+    await sleep(10_000);
+    expect([await outside.getChildren('/app'), existsSync('no such folder')], String(a.output)).toEqual([
+      ['made'],
+      false,
+    ]);
+  }),
+);
 
 describe('a fault by hand', () => {
   it('freezes a process, whose clock goes on', () =>

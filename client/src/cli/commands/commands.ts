@@ -49,6 +49,7 @@ export const PROGRAM_USAGE =
   'zkcli [-server host:port[,host:port...][/chroot]] [-timeout ms] [-r] [-waitforconnection] [--raw|--json] [cmd args]';
 
 const PROGRAM_NOTES = [
+  '-server file:FOLDER[#/chroot]  a folder that processes share, in place of servers',
   '--raw  the answers alone; get writes the value as it is',
   '--frame-bytes-max bytes  the largest request: the jute.maxbuffer of the servers',
   '-client-configuration file  TLS and SASL settings, as Java properties',

@@ -53,7 +53,9 @@ export class AbsentSessions {
 
   /** Must be called before the handshake is answered, because the client counts its lease from that. */
   onReturned(id: SessionId): void {
-    if (this.#absentSince.delete(id)) this.#run.remove(toSessionName('absent', id));
+    if (!this.#absentSince.has(id)) return;
+    this.#run.remove(toSessionName('absent', id));
+    this.#absentSince.delete(id);
   }
 
   onDisconnected(id: SessionId): void {
