@@ -32,6 +32,8 @@ export interface ServerOptions {
   readonly metrics?: ServerMetrics;
   /** Called once if the server stops because it can't write its log or an invariant is broken. */
   readonly onFailure: (error: Error) => void;
+  /** @internal For a server that ends with its process, without `close`. See `TxnLogOptions`. */
+  readonly marksEachSync?: boolean;
   /** @internal Makes the server watch its folders. If they are gone, it calls this once, in place of `onFailure`. */
   readonly onStranded?: (reason: string) => void;
 }

@@ -41,6 +41,8 @@ export interface StoredHistoryOptions {
   /** Holds the note that a log exists. Without it, the server can't detect a missing log. */
   readonly noteDisk?: Disk | undefined;
   readonly gzip: Gzip | undefined;
+  /** See `TxnLogOptions`. */
+  readonly marksEachSync?: boolean | undefined;
   /** Runs before each new log file, and so before the first write. */
   readonly beforeLog?: Step;
   /** The log is durable up to here. */
@@ -355,6 +357,7 @@ export class StoredHistory {
         admit: (bytes, write) => this.#admit(room, bytes, write),
       },
       forceSync: config.forceSync,
+      marksEachSync: this.#options.marksEachSync,
       beforeFile: (done) => inOrder(beforeLog === undefined ? [keepNote] : [beforeLog, keepNote], done),
       clock,
       syncWarningMs: config.syncWarningMs,

@@ -37,6 +37,8 @@ export interface TxnLogOptions {
   readonly room?: LogRoom | undefined;
   /** If false, writes are reported as synced without a sync, and a power loss may lose them. Default: true. */
   readonly forceSync?: boolean;
+  /** For a log that is never closed in order. Damage in its last writes would otherwise pass for a torn write. */
+  readonly marksEachSync?: boolean | undefined;
   /** Called before each new log file, which is not created until `done`. */
   readonly beforeFile?: (done: Done) => void;
   readonly clock: Pick<Clock, 'now'>;
@@ -109,6 +111,7 @@ export class TxnLog {
   #state: State = { kind: 'idle' };
   /** Records on disk how far the log is durable. Undefined if `forceSync` is off. */
   readonly #mark: SyncedMark | undefined;
+  readonly #marksEachSync: boolean;
   #markedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The open file; undefined before the first group. Between groups all of it is synced. */
   #file: DiskFile | undefined;
@@ -149,6 +152,7 @@ export class TxnLog {
     this.#onSyncTime = options.onSyncTime ?? (() => undefined);
     const forceSync = options.forceSync ?? true;
     this.#mark = forceSync ? new SyncedMark(options.disk, (error) => this.#fail(error)) : undefined;
+    this.#marksEachSync = options.marksEachSync ?? false;
     this.#onSynced = options.onSynced;
     this.#onFailure = options.onFailure;
     this.#lastAppended = options.lastZxid;
@@ -364,6 +368,7 @@ export class TxnLog {
     group.writer.rewind(0);
     if (group.bytes.length <= SPARE_BYTES_MAX) this.#spare = group.writer;
     this.#lastSynced = group.lastZxid;
+    if (this.#marksEachSync) this.#mark?.advance(group.lastZxid);
     this.#state = { kind: 'idle' };
     if (this.#position > this.#fileBytesMax && this.#sealed.length === 0) this.roll();
     this.#onSynced(group.lastZxid);

@@ -23,7 +23,7 @@ const asUser = (id: number) => `process.setgid(${id}); process.setuid(${id});\n`
 /** Only a rejection at once ends such a program within a test's time. */
 const CONNECT = connecting('{ ...recommended, timeoutMs: 3_600_000 }');
 const HEARING = "client.on('error', (error) => console.log('heard ' + error.code + ': ' + error.message));\n";
-const WRITES = `${CONNECT} for (let n = 0; n < 50; n++) await client.create('/n' + n); await client.close();`;
+const WRITES = `${CONNECT} for (let n = 0; n < 50; n++) await client.create('/n' + n); process.exit();`;
 
 describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'they need signals' : undefined))(
   'a folder',
@@ -50,6 +50,12 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
 
     it.concurrent.for([
       ['a damaged log', (log) => writeFileSync(log, readFileSync(log).fill(0xff, 300, 310)), /log\.1 at byte \d+/],
+      // A server that was not closed would take this for a write that a crash has torn.
+      [
+        'a damaged last write',
+        (log) => writeFileSync(log, readFileSync(log, 'latin1').replace('n49', 'n94'), 'latin1'),
+        /transactions up to 0x33 were durable/,
+      ],
       ['a missing log', (log) => rmSync(log), /log/],
     ])('is refused with %s, stays as it is, and serves again when it is mended', async ([, damage, reason], test) => {
       const { start, startUntil, data } = newPlace(test);

@@ -90,6 +90,7 @@ export async function hostFolder(folder: string, { runLog, onServing, mayStop }:
   const server = new HostServer(run, {
     ...{ ...folders.disks, config, clock, network, runLog },
     ...{ gzip: nodeGzip, random: new SystemRandom(), hash: systemHash, machine: new SystemMachine() },
+    marksEachSync: true,
     onFailure: (error) => {
       state.failure = error;
     },
