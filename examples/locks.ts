@@ -2,8 +2,8 @@
  * Locks: three workers share one report. A mutex admits one at a time, and its fencing token stops a worker that has
  * lost the lock without noticing. The example ends with a semaphore and a multi lock.
  *
- *     node examples/dist/locks.js                               with a server of its own
- *     CONNECT=localhost:2181 node examples/dist/locks.js        with yours
+ *     node examples/dist/locks.js                               in the folder ./data
+ *     CONNECT=localhost:2181 node examples/dist/locks.js        with your servers
  */
 import {
   AcquireTimeoutError,
@@ -13,7 +13,7 @@ import {
   InterProcessSemaphoreV2,
   recommended,
 } from 'curator-ts';
-import { ZooKeeperServer } from 'curator-ts/server';
+import { embedded } from 'curator-ts/embedded';
 
 /** What the lock protects. It remembers the highest token that it has seen, and refuses lower ones. */
 class Report {
@@ -27,10 +27,7 @@ class Report {
   }
 }
 
-const given = process.env.CONNECT;
-await using server =
-  given === undefined ? await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 }) : undefined;
-const connectString = given ?? server?.connectString ?? '';
+const connectString = process.env.CONNECT ?? embedded('./data');
 await using alice = await connect(connectString, recommended);
 await using bob = await connect(connectString, recommended);
 

@@ -1,28 +1,29 @@
 /**
- * A queue with two producers and three workers. One worker is killed while it holds jobs. Its session expires and the
+ * A queue with two producers and three workers. One worker is killed while it holds jobs. Its session ends and the
  * others get those jobs, so none is lost. Jobs that it finished but did not acknowledge run twice: delivery is "at
  * least once".
  *
- *     node examples/dist/queue.js                               with a server of its own
- *     CONNECT=localhost:2181 node examples/dist/queue.js        with yours
+ *     node examples/dist/queue.js                               in the folder ./data
+ *     CONNECT=localhost:2181 node examples/dist/queue.js        with your servers
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { connect, DistributedQueue, json, recommended } from 'curator-ts';
-import { ZooKeeperServer } from 'curator-ts/server';
+import { embedded } from 'curator-ts/embedded';
 
 const JOBS_EACH = 100;
+const connectString = process.env.CONNECT ?? embedded('./data');
 
 interface Job {
   readonly id: string;
 }
 
-/** The session is short, so that this demonstration soon gets the killed worker's jobs. */
+/** Servers free a killed worker's jobs only when its session times out, so this demonstration takes a short one. */
 const OPTIONS = { ...recommended, sessionTimeoutMs: 4_000, connectionTimeoutMs: 4_000 };
 
-async function produce(name: string, connectString: string): Promise<void> {
+async function produce(name: string): Promise<void> {
   await using client = await connect(connectString, OPTIONS);
   await using jobs = new DistributedQueue<Job>(client, '/example/jobs', { serializer: json<Job>(), maxItems: 50 });
   // Puts that are not awaited one by one are sent together. `flushPuts` waits for all of them.
@@ -32,7 +33,7 @@ async function produce(name: string, connectString: string): Promise<void> {
   await jobs.flushPuts();
 }
 
-async function work(connectString: string): Promise<void> {
+async function work(): Promise<void> {
   const stopping = new AbortController();
   process.once('SIGTERM', () => stopping.abort());
   await using client = await connect(connectString, OPTIONS);
@@ -49,15 +50,15 @@ async function work(connectString: string): Promise<void> {
 }
 
 /** This program, in another role. */
-function start(role: 'produce' | 'work', name: string, connectString: string) {
+function start(role: 'produce' | 'work', name: string) {
   const script = fileURLToPath(import.meta.url);
-  return spawn(process.execPath, [script, role, name, connectString], { stdio: ['ignore', 'pipe', 'inherit'] });
+  return spawn(process.execPath, [script, role, name], { stdio: ['ignore', 'pipe', 'inherit'] });
 }
 
-async function play(connectString: string): Promise<void> {
+async function play(): Promise<void> {
   const timesDone = new Map<string, number>();
-  const workers = [1, 2, 3].map((number) => start('work', `worker ${number}`, connectString));
-  const producers = ['delta', 'echo'].map((name) => start('produce', name, connectString));
+  const workers = [1, 2, 3].map((number) => start('work', `worker ${number}`));
+  const producers = ['delta', 'echo'].map((name) => start('produce', name));
   // The first worker to finish ten jobs. Another may start so late that it gets none.
   let alpha: ChildProcess | undefined;
   const done = new Promise<void>((resolve, reject) => {
@@ -92,14 +93,11 @@ async function play(connectString: string): Promise<void> {
   }
 }
 
-const [role, name = '', connectString = ''] = process.argv.slice(2);
+const [role, name = ''] = process.argv.slice(2);
 if (role === 'produce') {
-  await produce(name, connectString);
+  await produce(name);
 } else if (role === 'work') {
-  await work(connectString);
+  await work();
 } else {
-  const given = process.env.CONNECT;
-  await using server =
-    given === undefined ? await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 }) : undefined;
-  await play(given ?? server?.connectString ?? '');
+  await play();
 }

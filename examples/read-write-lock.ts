@@ -2,17 +2,14 @@
  * A read-write lock: readers of a catalog work together, a writer works alone, and one that has written goes on as a
  * reader without letting another writer in between.
  *
- *     node examples/dist/read-write-lock.js                          with a server of its own
- *     CONNECT=localhost:2181 node examples/dist/read-write-lock.js   with yours
+ *     node examples/dist/read-write-lock.js                          in the folder ./data
+ *     CONNECT=localhost:2181 node examples/dist/read-write-lock.js   with your servers
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, InterProcessReadWriteLock, LockUpgradeError, recommended } from 'curator-ts';
-import { ZooKeeperServer } from 'curator-ts/server';
+import { embedded } from 'curator-ts/embedded';
 
-const given = process.env.CONNECT;
-await using server =
-  given === undefined ? await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 }) : undefined;
-const connectString = given ?? server?.connectString ?? '';
+const connectString = process.env.CONNECT ?? embedded('./data');
 await using alice = await connect(connectString, recommended);
 await using bob = await connect(connectString, recommended);
 

@@ -2,24 +2,21 @@
  * Service discovery: two processes offer a service, a third one uses it. The caller alternates between them, avoids one
  * that fails, and notices when they register, change or leave.
  *
- *     node examples/dist/service-discovery.js                               with a server of its own
- *     CONNECT=localhost:2181 node examples/dist/service-discovery.js        with yours
+ *     node examples/dist/service-discovery.js                               in the folder ./data
+ *     CONNECT=localhost:2181 node examples/dist/service-discovery.js        with your servers
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buildUri, connect, makeServiceInstance, recommended, ServiceDiscovery, UriSpec } from 'curator-ts';
-import { ZooKeeperServer } from 'curator-ts/server';
+import { embedded } from 'curator-ts/embedded';
 
 /** What its callers should know of an instance besides its address. */
 interface Meta {
   readonly version: string;
 }
 
-const given = process.env.CONNECT;
-await using server =
-  given === undefined ? await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 }) : undefined;
-const connectString = given ?? server?.connectString ?? '';
+const connectString = process.env.CONNECT ?? embedded('./data');
 
 /** One process that offers the service: it listens, then registers its address. */
 async function offer(id: string) {

@@ -3,7 +3,7 @@
  * same accounts at the same time; the versions ensure that neither overwrites what the other has done.
  */
 import { BadVersionError, type CuratorFramework, connect, recommended } from 'curator-ts';
-import { ZooKeeperServer } from 'curator-ts/server';
+import { embedded } from 'curator-ts/embedded';
 
 /** Reads both accounts, and writes both only if neither has changed since: else it starts over. */
 async function transfer(client: CuratorFramework, { from, to, amount }: { from: string; to: string; amount: number }) {
@@ -23,9 +23,9 @@ async function transfer(client: CuratorFramework, { from, to, amount }: { from: 
   }
 }
 
-await using server = await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 });
-await using alice = await connect(server.connectString, recommended);
-await using bob = await connect(server.connectString, recommended);
+const connectString = embedded('./data');
+await using alice = await connect(connectString, recommended);
+await using bob = await connect(connectString, recommended);
 
 // The same in Curator's builder style.
 await alice
