@@ -1,11 +1,11 @@
 import { CuratorFramework, closeOnSignals, JobQueue, lead, lockManager, recommended } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
 import { watch } from 'curator-ts/rx';
-import { ZooKeeperServer } from 'curator-ts/server';
 
-// The fluent client. With a ZooKeeper of your own, leave the server out and connect to 'zk1:2181,zk2:2181'.
-const server = await ZooKeeperServer.start({ dataDir: './data', clientPort: 0 });
-const client = CuratorFramework.builder(recommended).connectString(server.connectString).build().start();
-closeOnSignals(server, client, { timeoutMs: 8_000 });
+// The fluent client. The processes of one machine share this folder, and you run no server.
+// For Apache's servers, use their address, such as 'zk1:2181,zk2:2181', and the options recommendedForApache.
+const client = CuratorFramework.builder(recommended).connectString(embedded('./data')).build().start();
+closeOnSignals(client, { timeoutMs: 8_000 });
 await client.create().orSetData().creatingParentsIfNeeded().forPath('/config/greeting', 'hello');
 
 // Master selection: one process leads, and the next takes over if it stops or throws.
