@@ -6,8 +6,8 @@ import { delimiter, join } from 'node:path';
 import { expect, inject, it } from 'vitest';
 import { card, hasNoBrowser, openPage, shows } from '../support/console/browser.fixture.ts';
 import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
+import { expectAtOnce, hostOf } from '../support/manual/first-program.fixture.ts';
 import { brokenLinks } from '../support/manual/links.fixture.ts';
-import { freePorts } from '../support/process/free-ports.fixture.ts';
 import { startProgram } from '../support/process/program.fixture.ts';
 import { run, write } from '../support/process/user.fixture.ts';
 import { nodeFolder } from './nodes.fixture.ts';
@@ -20,20 +20,18 @@ it('every link of the installed manual works', async () => {
   expect(brokenLinks(installed, pages)).toEqual([]);
 });
 
-/** The steps stand as they are, but for the tarball in place of the git URL, and free ports. */
+/** The steps stand as they are, but for the tarball in place of the git URL, and a console that takes a free port and opens no browser. */
 it.skipIf(hasNoBrowser)('the tutorial ends with a killed leader, and its successor in the console', async (context) => {
   const tutorial = await readFile(join(installed, 'docs/start/tutorial.md'), 'utf8');
-  const [install, startServer, startWorker, kill, stopServer, ...untried] = blocksOf('sh', tutorial);
+  const [install, startWorker, startConsole, kill, ...untried] = blocksOf('sh', tutorial);
   expect(untried).toEqual([]);
   const [leads, takesOver] = blocksOf('text', tutorial).map((text) => new RegExp(text.replace(/\d+/g, '\\d+')));
 
   const cwd = await mkdtemp(join(tmpdir(), 'tutorial-'));
   context.onTestFinished(() => rm(cwd, { recursive: true }));
-  const [port, adminPort] = await freePorts(2);
   const env = {
     PATH: `${nodeFolder(20, context)}${delimiter}${process.env.PATH}`,
-    CONNECT: `127.0.0.1:${port}`,
-    ZOO_CFG_EXTRA: `clientPort=${port} admin.serverAddress=127.0.0.1 admin.serverPort=${adminPort}`,
+    CONNECT: undefined,
     npm_config_prefer_offline: 'true',
     npm_config_audit: 'false',
     npm_config_yes: 'false',
@@ -42,11 +40,6 @@ it.skipIf(hasNoBrowser)('the tutorial ends with a killed leader, and its success
   const inTerminal = (command: string) => startProgram('sh', ['-c', `exec ${command}`], { cwd, env });
 
   await type(install.replace('git+CLONE_URL', inject('tarball')));
-  const started = await type(startServer);
-  context.onTestFinished(async () => void (await type(stopServer)));
-  const page = await openPage(/The console is at (\S+)/.exec(started)?.[1] ?? started);
-  const election = card(page, '/tutorial/leader');
-
   await write(cwd, { ...programsOf(tutorial), 'tsconfig.json': blocksOf('json', tutorial).join('') });
   const first = inTerminal(startWorker);
   await first.prints(leads);
@@ -54,14 +47,23 @@ it.skipIf(hasNoBrowser)('the tutorial ends with a killed leader, and its success
   await second.prints('takes part');
   const [leader, successor] = [first, second].map(({ stdout }) => /worker (\d+)/.exec(stdout)?.[1] ?? '');
   await second.prints(new RegExp(`waiting at .*worker ${leader}`));
+
+  const web = inTerminal(`${startConsole.trim()} --no-open --port 0`);
+  const address = /(?<=The console is at )\S+(?=\s)/;
+  await web.prints(address);
+  const election = card(await openPage(String(address.exec(web.stdout + web.stderr))), '/tutorial/leader');
   await shows(election, new RegExp(`Leader worker ${leader}.*worker ${successor}`));
   expect(second.stdout).not.toContain('sending');
 
-  await type(kill.replace('PID', leader));
-  await second.prints(takesOver);
+  expect(await hostOf(cwd)).toBe(Number(leader));
+  await expectAtOnce(async () => {
+    await type(kill.replace('PID', leader));
+    await second.prints(takesOver);
+  });
   await shows(election, `Leader worker ${successor}`);
   expect(await election.textContent()).not.toContain(`worker ${leader}`);
   await second.stop('SIGINT');
+  await web.stop('SIGINT');
 
   await run(process.execPath, [join(inject('folder'), 'node_modules/typescript7/bin/tsc'), '--noEmit'], { cwd });
 });
