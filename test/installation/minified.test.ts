@@ -1,10 +1,11 @@
 /** A program runs after a bundler has shortened its names, and dropped what it takes for unused. */
 import { spawnSync } from 'node:child_process';
-import { statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { root, run, write } from '../support/process/user.fixture.ts';
+import { partsOfServerIn } from './bundles.fixture.ts';
 
 const folder = inject('folder');
 const ESBUILD = [join(folder, 'node_modules/.bin/esbuild'), 'main.js', '--bundle', '--minify', '--platform=node'];
@@ -25,7 +26,7 @@ describe.each([
   ['InterProcessMutex', "new InterProcessMutex(client, '/lock').using((held) => held.token)"],
   ['lockManager', "lockManager(client, '/locks').request('a', (lock) => lock.token)"],
   ['lead', "new Promise((resolve) => lead(client, '/leader', ({ token }) => resolve(token)))"],
-])('a minified program that only uses %s has at most 320 KB, and runs', (name, locking) => {
+])('a minified program that only uses %s has at most 320 KB and no server, and runs', (name, locking) => {
   it.each([
     ['esbuild-esm', 'out.mjs', [...ESBUILD, '--format=esm', '--outfile=out.mjs']],
     ['esbuild-cjs', 'out.cjs', [...ESBUILD, '--format=cjs', '--outfile=out.cjs']],
@@ -34,6 +35,7 @@ describe.each([
     const cwd = await write(join(folder, `minified-${name}-${title}`), { 'main.js': toProgram(name, locking) });
     await run(command, words, { cwd });
     expect(statSync(join(cwd, file)).size).toBeLessThanOrEqual(320_000);
+    expect(partsOfServerIn(readFileSync(join(cwd, file), 'utf8'))).toEqual([]);
 
     await using server = await TestingServer.start();
     expect(await run(process.execPath, [file, server.connectString], { cwd })).toBe('true,true,true,NoNodeError\n');

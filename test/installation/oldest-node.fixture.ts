@@ -50,6 +50,16 @@ for (const expected of [['0'], ['0', '1']]) {
   await server.close();
 }`,
   },
+  './embedded': {
+    imports: { 'curator-ts/embedded': 'embedded', 'curator-ts': 'lockManager', 'node:fs': 'existsSync' },
+    code: `
+const [client, rival] = await Promise.all([connect(embedded('./data')), connect(embedded('./data'))]);
+const tryLock = () => lockManager(rival, '/locks').request('a', { ifAvailable: true }, (lock) => lock !== null);
+equal(await lockManager(client, '/locks').request('a', tryLock), false);
+equal(await tryLock(), true);
+ok(existsSync('data/version-2/log.1'));
+await Promise.all([client.close(), rival.close()]);`,
+  },
   './testing': {
     imports: { 'curator-ts/testing': 'TestingCluster' },
     code: `

@@ -53,6 +53,38 @@ for (const title of ['first', 'second']) {
   });
 });
 
+describe.each(runners)('%s runs tests that share a folder, and leaves no process behind', (name, runner) => {
+  const test = `
+import assert from 'node:assert/strict';
+import { connect, lockManager, recommended } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
+
+test('locks', async () => {
+  const client = await connect(embedded('./data'), recommended);
+  const token = await lockManager(client, '/locks').request('a', (lock) => lock.token);
+  assert.ok(token > 0n);
+  await client.close();
+  console.log('has token', String(token));
+});`;
+
+  it('of three files', async () => {
+    const cwd = await writeTests(`folder-${name.replace(':', '-')}`, runner, { a: test, b: test, c: test });
+    const { passes, output } = await runTests(runner.command, cwd);
+    expect(passes, output).toBe(true);
+    // Separate folders could give the same first token.
+    expect(new Set(output.match(/has token \d+/g)).size).toBe(3);
+    expect(output).not.toMatch(/did not exit|failed to exit/);
+  });
+
+  if (runner.fakeTimers === '') return;
+  it('under fake timers', async () => {
+    const cwd = await writeTests(`folder-fake-${name.replace(':', '-')}`, runner, { a: runner.fakeTimers + test });
+    const { passes, output } = await runTests(runner.command, cwd);
+    expect(passes, output).toBe(true);
+    expect(output).toContain('has token');
+  });
+});
+
 describe.each(runners)('%s leaves no process behind', (name, runner) => {
   const open = `
 import { connect } from 'curator-ts';

@@ -6,7 +6,15 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, it } from 'vitest';
-import { blocksOf } from '../support/manual/blocks.fixture.ts';
+import {
+  expectAtOnce,
+  FIRST_PROGRAM,
+  hostOf,
+  LEADING,
+  OTHERS,
+  tokenIn,
+  WAITING,
+} from '../support/manual/first-program.fixture.ts';
 import { root, run, write } from '../support/process/user.fixture.ts';
 import { lacksWine, onDriveZ, Wine } from './wine.fixture.ts';
 
@@ -43,10 +51,31 @@ describe.skipIf(lacksWine)('on Windows', () => {
   });
 
   it("the README's program leads, takes a lock, runs a job and watches a value", async () => {
-    const [program = ''] = blocksOf('ts', await readFile(join(root, 'README.md'), 'utf8'));
-    await write(wine.project, { 'main.mjs': program });
-    const lines = [/^leading, with fencing token \d+$/m, /^importing$/m, /^sending to ann@/m, /^greeting: hello$/m];
-    expect(await wine.start(['node main.mjs'], ...lines)).toMatch(/^(.+\n){4}$/);
+    await write(wine.project, { 'main.mjs': FIRST_PROGRAM });
+    expect(await wine.start(['node main.mjs'], LEADING, ...OTHERS)).toMatch(/^(.+\n){4}$/);
+  });
+
+  it("of two processes of the README's program, the second takes over at once when the host is killed", async () => {
+    const cwd = await write(join(wine.project, 'two'), { 'main.mjs': FIRST_PROGRAM });
+    const lines = ['cd two', 'node main.mjs'];
+    const first = await wine.start(lines, LEADING, ...OTHERS);
+    const host = await hostOf(cwd);
+    const second = await wine.follow(lines, WAITING, /^importing$/m, /^greeting: hello$/m);
+    expect(await second()).toContain(`:${host};`);
+    expect(await second()).not.toMatch(LEADING);
+
+    await wine.run(`taskkill /f /pid ${host}`);
+    await expectAtOnce(() => expect.poll(second).toMatch(LEADING));
+    expect(tokenIn(await second())).toBeGreaterThan(tokenIn(first));
+    expect(await hostOf(cwd)).not.toBe(host);
+
+    await wine.run('cd two', 'npx zkcli -server file:./data set /config/greeting "hello, Windows"');
+    await expect.poll(second).toMatch(/^greeting: hello, Windows$/m);
+  });
+
+  it('zkcli hosts a folder, and finds there what it wrote before', async () => {
+    await wine.run('npx zkcli -server file:./alone create /greeting "hello, Windows"');
+    expect(await wine.run('npx zkcli -server "file:C:\\my project\\alone" get /greeting')).toContain('hello, Windows');
   });
 
   it('zkserver starts, answers and stops, and keeps what zkcli wrote for its next start', async () => {

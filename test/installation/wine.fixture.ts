@@ -48,9 +48,14 @@ export class Wine {
 
   /** Leaves the last line running until {@link endAll}. @returns its output, as soon as that matches all patterns */
   async start(lines: readonly string[], ...patterns: RegExp[]): Promise<string> {
+    return (await this.follow(lines, ...patterns))();
+  }
+
+  /** Like {@link start}. @returns a function that reads all output so far */
+  async follow(lines: readonly string[], ...patterns: RegExp[]): Promise<() => Promise<string>> {
     const { output } = await this.#begin(lines);
     for (const pattern of patterns) await expect.poll(output).toMatch(pattern);
-    return output();
+    return output;
   }
 
   /** Ends the processes of this prefix, and no others. */

@@ -1,0 +1,81 @@
+/** Processes of a Nest application that share a folder. */
+import { cp, mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, inject, it } from 'vitest';
+import { hostOf, LEADING, tokenIn } from '../../support/manual/first-program.fixture.ts';
+import { startProgram } from '../../support/process/program.fixture.ts';
+import { run, write } from '../../support/process/user.fixture.ts';
+
+const APPLICATION = `
+import { Injectable, Module } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import type { Ownership } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
+import { CuratorModule, Leader } from 'curator-ts/nestjs';
+
+@Injectable()
+class Master {
+  @Leader('/master')
+  lead({ token }: Ownership) {
+    console.log('leading, with fencing token ' + token);
+  }
+}
+
+@Module({
+  imports: [CuratorModule.forRoot({ connectString: embedded('./data'), ...JSON.parse(process.argv[2]) })],
+  providers: [Master],
+})
+class App {}
+
+const app = await NestFactory.createApplicationContext(App);
+app.enableShutdownHooks();
+console.log('started');
+`;
+
+describe.for(inject('nestProjects'))('Nest $major in a folder', (project) => {
+  const home = join(project.cwd, '.embedded');
+
+  beforeAll(async () => {
+    await write(home, { 'main.mts': APPLICATION });
+    await cp(join(project.cwd, 'tsconfig.json'), join(home, 'tsconfig.json'));
+    await run(join(project.cwd, 'node_modules/.bin/tsc'), [], { cwd: home });
+  });
+
+  /** @returns the time from the leader's kill to the start of its successor, in ms */
+  async function timeHandOver(options: object, host: string): Promise<number> {
+    const cwd = await mkdtemp(join(home, 'run-'));
+    const start = (more = {}) =>
+      startProgram(process.execPath, ['../dist/main.mjs', JSON.stringify({ ...options, ...more })], { cwd });
+    if (host !== 'the leader') {
+      const bystander = start({ workers: false });
+      await expect.poll(() => hostOf(cwd)).toBe(bystander.pid);
+    }
+    const first = start();
+    await first.prints(LEADING);
+    const second = start();
+    await second.prints('waiting at /master');
+    expect(second.stdout).not.toMatch(LEADING);
+    expect((await hostOf(cwd)) === first.pid).toBe(host === 'the leader');
+
+    const killedAt = performance.now();
+    await first.stop('SIGKILL');
+    await second.prints(LEADING);
+    const elapsedMs = performance.now() - killedAt;
+    expect(tokenIn(second.stdout)).toBeGreaterThan(tokenIn(first.stdout));
+    expect(await second.stop('SIGTERM')).toBe('SIGTERM');
+    return elapsedMs;
+  }
+
+  describe.for(['the leader', 'another process'])('that %s hosts', (host) => {
+    it('replaces a killed leader without waiting for its session', async () => {
+      const sessionTimeoutMs = 120_000;
+      expect(await timeHandOver({ sessionTimeoutMs }, host)).toBeLessThan(sessionTimeoutMs / 2);
+    });
+
+    it('waits for the session of a killed leader with closeAtExit: false', async () => {
+      const sessionTimeoutMs = 16_000;
+      // The timeout counts from the last ping.
+      expect(await timeHandOver({ sessionTimeoutMs, closeAtExit: false }, host)).toBeGreaterThan(sessionTimeoutMs / 2);
+    });
+  });
+});
