@@ -85,6 +85,7 @@ export {
   type TransactionOutcome,
   tryTransaction,
 } from './operations/try-transaction.ts';
+export { namesFolder } from './session/connect-string.ts';
 export type { Asker } from './session/offer-line.ts';
 export { startLimit } from './session/transport.ts';
 export { startHandlerLimit, startOwnTimer } from './test-time/keep-alive-clock.ts';

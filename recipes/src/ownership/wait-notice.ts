@@ -3,7 +3,7 @@
  * would seem to hang. The line costs no request, and a client logs it once for each path.
  */
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { getOrCreate, startOwnTimer } from 'zookeeper-client-ts/internal';
+import { getOrCreate, namesFolder, startOwnTimer } from 'zookeeper-client-ts/internal';
 
 const NOTICE_AFTER_MS = 3_000;
 /** Paths are unbounded in number. Beyond this count, a line may be repeated. */
@@ -69,7 +69,9 @@ export class WaitNotice {
     client.log('notice', () => {
       const { what, hasNoHint } = this.#describe();
       const seconds = Math.ceil(client.zookeeper.sessionTimeoutMs / 1_000);
-      const hint = hasNoHint ? '' : `; if that process has died, for up to ${seconds} s`;
+      // The host of a folder sees a death at once.
+      const fate = namesFolder(client.zookeeper.connectString) ? 'is frozen' : 'has died';
+      const hint = hasNoHint ? '' : `; if that process ${fate}, for up to ${seconds} s`;
       return { line: `waiting at ${path} ${what}${hint}`, path, event: 'waiting' };
     });
   }

@@ -99,6 +99,8 @@ export interface Reader {
   readonly client: Client.CuratorFramework;
   /** Starts `npx tsx NAME.mts` with these arguments. */
   start(...words: string[]): Instance;
+  /** Starts it without the variable `CONNECT`. */
+  startWithoutServer(): Instance;
   /** Runs it to its end, and resolves to its standard output. */
   finish(...words: string[]): Promise<string>;
   /** The next `console.log` of any of the programs throws `planned failure`. */
@@ -124,13 +126,13 @@ export async function play(
   await using client = await connect(server.connectString);
   const programs: Program[] = [];
   const THROW_FILE = join(project, `${randomUUID()}.throw`);
-  const env = { CONNECT: server.connectString, NODE_OPTIONS: '--require ./preload.cjs', THROW_FILE };
+  const env = { NODE_OPTIONS: '--require ./preload.cjs', THROW_FILE };
 
-  const start = (...words: string[]): Instance => {
+  const startWith = (CONNECT: string | undefined, words: readonly string[]): Instance => {
     const PID_FILE = join(project, `${randomUUID()}.pid`);
     const program = startProgram('npx', ['--no', 'tsx', `${name}.mts`, ...words], {
       cwd: project,
-      env: { ...env, PID_FILE },
+      env: { ...env, CONNECT, PID_FILE },
       test,
     });
     programs.push(program);
@@ -144,12 +146,14 @@ export async function play(
       crash: async () => void (await program.stop('SIGKILL')),
     };
   };
+  const start = (...words: string[]): Instance => startWith(server.connectString, words);
   const block = (language: string): string => blocksOf(language, rest)[0] ?? expect.unreachable(`no ${language} block`);
 
   await scenario({
     server,
     client,
     start,
+    startWithoutServer: () => startWith(undefined, []),
     block,
     throwOnce: () => writeFile(THROW_FILE, ''),
     async finish(...words) {

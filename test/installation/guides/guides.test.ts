@@ -62,6 +62,7 @@ const PAGES: Record<string, string> = {
   batches: 'batches-and-outbox',
   outbox: 'batches-and-outbox',
   balancer: 'watching',
+  shared: 'embedded',
 };
 const pageOf = (program: string): string => PAGES[program] ?? program;
 
@@ -72,6 +73,23 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
       shows: 'prints what the page says, also when it runs again',
       async run({ finish, block }) {
         expect([await finish(), await finish()]).toEqual([block('text'), block('text')]);
+      },
+    },
+  ],
+
+  shared: [
+    {
+      shows: 'has one leader in its folder, and a successor after kill -9',
+      async run({ startWithoutServer }) {
+        const first = startWithoutServer();
+        await first.program.prints('leads');
+        const second = startWithoutServer();
+        await second.program.prints('waiting at /master');
+        expect(second.program.stdout).toBe('');
+        await first.crash();
+        await second.program.prints('leads');
+        expect(tokenOf(second.program)).toBeGreaterThan(tokenOf(first.program));
+        await second.terminate();
       },
     },
   ],

@@ -92,7 +92,7 @@ describe.skipIf(isSkipped('the first program', ['tar']))('the first program', ()
   it('names the process that it waits for', { tags: ['long'] }, async () => {
     const [leader, impatient] = await startTwo();
     await impatient.prints(
-      new RegExp(`^zookeeper:recipe waiting at /master behind .+:${leader.pid}; if that process has died`, 'm'),
+      new RegExp(`^zookeeper:recipe waiting at /master behind .+:${leader.pid}; if that process is frozen`, 'm'),
     );
     expect(await impatient.end('SIGINT')).toMatch(/^((importing|sending|greeting|zookeeper:recipe waiting).*\n)+$/);
     await leader.end('SIGINT');
