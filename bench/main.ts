@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|failover|starts|client|recipes|mutex|locks|rates|growth|waiters|workers|jobs|leaks|simulate|chart …]`.
+ * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|failover|starts|client|recipes|mutex|locks|embedded|rates|growth|waiters|workers|jobs|leaks|simulate|chart …]`.
  * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
  * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
  * be shared.
@@ -9,6 +9,7 @@
 import { chart } from './chart.ts';
 import { clients } from './client.ts';
 import { day } from './day/day.ts';
+import { embedded } from './embedded.ts';
 import { ensembles, failovers, parallelStarts } from './ensembles.ts';
 import { GoalTable, NO_GOAL } from './goal-table.ts';
 import { GROUPS, goals } from './goals.ts';
@@ -54,6 +55,7 @@ const measurements: Record<string, () => Promise<void>> = {
   recipes: () => recipes(ROUNDS),
   mutex: () => mutex(ROUNDS),
   locks: () => locks(ROUNDS),
+  embedded: () => embedded(ROUNDS),
   rates: () => rates(ROUNDS),
   day: () => day(given.slice(asked.length)),
   chart,
