@@ -73,7 +73,7 @@ export class FolderSession {
     this.#visited = undefined;
     this.#report(
       new FolderError(
-        `the folder ${folder} was deleted or replaced while it was in use. Its znodes, jobs and locks are gone, and ` +
+        `the folder ${folder} was deleted or replaced while it was in use. Its locks have ended. If its data is gone, ` +
           'fencing tokens start again. Stop all processes before you delete or move a folder',
       ),
     );

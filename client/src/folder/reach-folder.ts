@@ -57,6 +57,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   EDQUOT: 'Free some space on its disk',
   EEXIST: 'A file is in its way: take another path',
   ENOTDIR: 'A file is in its way: take another path',
+  ERR_ACCESS_DENIED: 'Start Node with --allow-worker, and with --allow-fs-read and --allow-fs-write for the folder',
   FOLDER_IN_USE: 'Stop that server, or connect to its port',
 };
 

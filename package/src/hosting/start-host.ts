@@ -1,5 +1,5 @@
 /** Starts the thread that hosts a folder, in the one process that gets the turn. */
-import { chmodSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -53,7 +53,9 @@ function noteFailure(folder: string, error: unknown): void {
 /** Another user would leave files that the owner can't write. Root gets no `FolderError`, for it may wait for a host. */
 function requireOwner(folder: string, run: RunFolder): void {
   const user = process.geteuid?.();
-  const owner = ownerOf(run.path) ?? ownerOf(join(folder, 'version-2')) ?? user;
+  // An unused folder, such as a new volume, often belongs to root and is open to its future user.
+  const owner =
+    ownerOf(run.path) ?? ownerOf(join(folder, 'version-2')) ?? (user === 0 ? ownerOf(folder) : user) ?? user;
   if (user === undefined || owner === user) return;
   const remedy = 'Run this process as its owner, or take another folder';
   if (user === 0) throw new Error(`no process hosts this folder, and only the user ${owner} may. ${remedy}`);
@@ -70,6 +72,11 @@ function ownerOf(path: string): number | undefined {
 }
 
 function prepare(folder: string, run: RunFolder): void {
+  // A member whose folder has been served alone can't rejoin its ensemble.
+  if (existsSync(join(folder, 'myid'))) {
+    const remedy = 'Connect to its servers, or copy version-2 into an empty folder';
+    throw toFolderError(folder, `it has a file myid, so it belongs to a member of an ensemble. ${remedy}`);
+  }
   mkdirSync(dirname(folder), { recursive: true });
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const reason = whyShared(folder);

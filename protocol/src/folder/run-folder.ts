@@ -9,7 +9,7 @@
  * | `absent-ID`  | the machine's monotonic time, in ms, since which no host has had a connection of that session   |
  * | `turn`       | held by the process that starts a host                                                          |
  * | `host`       | names that process, for messages                                                                |
- * | `id`         | random text, which tells this folder from a later one at the same path                          |
+ * | `id`         | random text, which tells this data from later data at the same path                             |
  *
  * An address is a Unix socket. On Windows, it is a file with the random name of a pipe.
  *

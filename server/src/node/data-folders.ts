@@ -9,7 +9,7 @@ import { saveEpoch } from '../storage/epoch-files.ts';
 import { logsInOrder } from '../storage/log-replay.ts';
 import { snapshotsIn } from '../storage/snapshot-format.ts';
 import { StorageError } from '../storage/storage-error.ts';
-import { type FileChanges, FileDisk } from './file-disk.ts';
+import { type FileCalls, FileDisk } from './file-disk.ts';
 import { DATA_FILE_MODE } from './file-modes.ts';
 import { type FolderLock, lockFolder } from './lock/folder-lock.ts';
 
@@ -51,7 +51,7 @@ export class DataFolders implements OpenFolders {
   static async open(
     config: DataFolderConfig,
     runLog: RunLog,
-    { startsServer = true, changes }: { readonly startsServer?: boolean; readonly changes?: FileChanges } = {},
+    { startsServer = true, calls }: { readonly startsServer?: boolean; readonly calls?: FileCalls } = {},
   ): Promise<DataFolders> {
     const configDisk = configDiskOf(config, runLog);
     const names = [config.dataLogDir, config.dataDir].map(versionFolder);
@@ -59,7 +59,7 @@ export class DataFolders implements OpenFolders {
     const markers = startsServer ? markersOf(config) : [];
     const needsMarker = startsServer && !config.createsDatabase && isEmpty(config);
     if (needsMarker && markers.length === 0) reportUninitialized(config, runLog);
-    const [logDisk, snapshotDisk] = names.map((name) => new FileDisk(name, DATA_FILE_MODE, changes)) as [
+    const [logDisk, snapshotDisk] = names.map((name) => new FileDisk(name, DATA_FILE_MODE, calls)) as [
       FileDisk,
       FileDisk,
     ];
@@ -76,7 +76,7 @@ export class DataFolders implements OpenFolders {
       for (const lock of locks) await lock.release();
       throw error;
     }
-    const noteDisk = noteDiskOf(config, changes);
+    const noteDisk = noteDiskOf(config, calls);
     const disks = {
       ...{ logDisk, snapshotDisk: folders.length === 1 ? logDisk : snapshotDisk },
       ...(noteDisk === undefined ? {} : { noteDisk }),
@@ -133,9 +133,9 @@ function configDiskOf(config: DataFolderConfig, runLog: RunLog): FileDisk | unde
 }
 
 /** Opens `dataDir` itself, or returns undefined if it isn't writable. Only `version-2` has to be. */
-function noteDiskOf({ dataDir }: DataFolderConfig, changes: FileChanges | undefined): FileDisk | undefined {
+function noteDiskOf({ dataDir }: DataFolderConfig, calls: FileCalls | undefined): FileDisk | undefined {
   try {
-    return new FileDisk(dataDir, DATA_FILE_MODE, changes);
+    return new FileDisk(dataDir, DATA_FILE_MODE, calls);
   } catch {
     return undefined;
   }

@@ -10,10 +10,14 @@ import { isRegularFile } from './lock/pid-file.ts';
 import { countBuffered } from './spent-buffers.ts';
 import { nextTick, setImmediate } from './time/real-timers.ts';
 
-/** The calls of `node:fs` that change files in the thread pool. */
-export interface FileChanges {
+/** The calls of `node:fs` that use the thread pool. */
+export interface FileCalls {
   rename(from: string, to: string, done: Done): void;
   unlink(path: string, done: Done): void;
+  open(path: string, flags: 'r', done: (error: Error | null, descriptor: number) => void): void;
+  close(descriptor: number, done: Done): void;
+  fsync(descriptor: number, done: Done): void;
+  fdatasync(descriptor: number, done: Done): void;
   ftruncate(descriptor: number, size: number, done: Done): void;
   write(
     descriptor: number,
@@ -37,14 +41,14 @@ export class FileDisk implements Disk {
   #descriptor: number | undefined;
   readonly #operations: Operations;
   readonly #fileMode: number;
-  readonly #changes: FileChanges;
+  readonly #calls: FileCalls;
 
   /**
    * Creates the folder if it is missing.
    * @throws StorageError FOLDER_UNUSABLE when it can't be created, is not a folder, or may not be written
    */
-  constructor(folder: string, fileMode = DATA_FILE_MODE, changes: FileChanges = fs) {
-    this.#changes = changes;
+  constructor(folder: string, fileMode = DATA_FILE_MODE, calls: FileCalls = fs) {
+    this.#calls = calls;
     this.#fileMode = fileMode;
     this.name = folder;
     this.#operations = new Operations(`the folder ${folder}`);
@@ -68,30 +72,32 @@ export class FileDisk implements Disk {
   open(name: string, use?: 'read'): DiskFile {
     this.#operations.requireOpen();
     const path = join(this.name, name);
-    return new OpenFile(path, openDescriptor(path, this.#fileMode, use), this.#operations, this.#changes);
+    return new OpenFile(path, openDescriptor(path, this.#fileMode, use), this.#operations, this.#calls);
   }
 
   rename(from: string, to: string, done: Done): void {
     const finished = this.#operations.begin(done);
     const rename = (renamed: Done): void =>
-      this.#changes.rename(join(this.name, from), join(this.name, to), (error) => renamed(error ?? null));
+      this.#calls.rename(join(this.name, from), join(this.name, to), (error) => renamed(error ?? null));
     if (finished !== undefined) patiently(rename, finished);
   }
 
   remove(name: string, done: Done): void {
     const finished = this.#operations.begin(done);
     const remove = (removed: Done): void =>
-      this.#changes.unlink(join(this.name, name), (error) => removed(error ?? null));
+      this.#calls.unlink(join(this.name, name), (error) => removed(error ?? null));
     if (finished !== undefined) patiently(remove, finished);
   }
 
   syncDirectory(done: Done): void {
     const finished = this.#operations.begin(done);
     if (finished === undefined) return;
-    fs.open(this.name, 'r', (openError, descriptor) => {
+    this.#calls.open(this.name, 'r', (openError, descriptor) => {
       if (openError) return finished(unlessUnknown(openError));
-      fs.fsync(descriptor, (syncError) => {
-        fs.close(descriptor, (closeError) => finished(withPath(unlessUnknown(syncError) ?? closeError, this.name)));
+      this.#calls.fsync(descriptor, (syncError) => {
+        this.#calls.close(descriptor, (closeError) =>
+          finished(withPath(unlessUnknown(syncError) ?? closeError, this.name)),
+        );
       });
     });
   }
@@ -113,7 +119,7 @@ export class FileDisk implements Disk {
 
   /** Another disk for the same folder, which stays open when this one is closed. */
   reopened(): FileDisk {
-    return new FileDisk(this.name, this.#fileMode, this.#changes);
+    return new FileDisk(this.name, this.#fileMode, this.#calls);
   }
 
   /** From now on every change is refused. Resolves when those under way are done. */
@@ -266,13 +272,13 @@ class OpenFile implements DiskFile {
   /** Nothing was written from here to the end of the file. */
   #holeStart: number;
   readonly #ofFolder: Operations;
-  readonly #changes: FileChanges;
+  readonly #calls: FileCalls;
   /** The descriptor stays open after `close` until these operations have finished in the thread pool. */
   readonly #operations: Operations;
   #isClosed = false;
 
-  constructor(path: string, descriptor: number, ofFolder: Operations, changes: FileChanges) {
-    this.#changes = changes;
+  constructor(path: string, descriptor: number, ofFolder: Operations, calls: FileCalls) {
+    this.#calls = calls;
     this.#path = path;
     this.#watched = new WatchedPath(path);
     this.#ofFolder = ofFolder;
@@ -337,7 +343,7 @@ class OpenFile implements DiskFile {
 
   /** Writes all bytes, continuing after a short write. */
   #writeFrom(offset: number, bytes: Uint8Array, finished: Done): void {
-    this.#changes.write(this.#descriptor, bytes, 0, bytes.length, offset, (error, written) => {
+    this.#calls.write(this.#descriptor, bytes, 0, bytes.length, offset, (error, written) => {
       if (error) return finished(error);
       this.#size = Math.max(this.#size, offset + written);
       if (written === bytes.length) return finished(null);
@@ -348,13 +354,13 @@ class OpenFile implements DiskFile {
   /** Syncs the contents and the size. Access and modification times may be lost. */
   sync(done: Done): void {
     const finished = this.#begin(done);
-    if (finished !== undefined) fs.fdatasync(this.#descriptor, finished);
+    if (finished !== undefined) this.#calls.fdatasync(this.#descriptor, finished);
   }
 
   truncate(size: number, done: Done): void {
     const finished = this.#begin(done);
     if (finished === undefined) return;
-    this.#changes.ftruncate(this.#descriptor, size, (error) => {
+    this.#calls.ftruncate(this.#descriptor, size, (error) => {
       if (error) return finished(error);
       this.#size = size;
       this.#holeStart = Math.min(this.#holeStart, size);

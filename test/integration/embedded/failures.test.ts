@@ -80,6 +80,7 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
 
     it.concurrent.for([
       ['deleted', (data) => rmSync(data, { recursive: true, maxRetries: 5 })],
+      ['emptied of its data', (data) => renameSync(join(data, 'version-2'), `${data}.old`)],
       ['moved', (data) => renameSync(data, `${data}.old`)],
     ])('that is %s ends all its sessions with an error, and begins again', async ([, remove], test) => {
       const { startUntil, data } = newPlace(test);
@@ -105,6 +106,14 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       await server.stop('SIGKILL');
       const host = await startUntil('connected', CONNECT);
       await start(SERVER).prints(`FOLDER_IN_USE: ${data}/version-2: the folder is in use by process ${host.pid}`);
+    });
+
+    it.concurrent("of an ensemble's member is refused, and stays as it is", async (test) => {
+      const { start, data } = newPlace(test);
+      mkdirSync(data);
+      writeFileSync(join(data, 'myid'), '1');
+      await expectRefusal(test, start(CONNECT), data, 'a member of an ensemble', 'copy version-2');
+      test.expect(readdirSync(data)).toEqual(['myid']);
     });
 
     it.concurrent('has no TLS', async (test) => {
@@ -150,6 +159,9 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
 
         it.concurrent('lets root connect, but not host', async (test) => {
           const { start, startUntil, data } = ownedPlace(test);
+          mkdirSync(data);
+          chownSync(data, 1001, 1001);
+          await start(connecting('{ timeoutMs: 1000 }')).prints(/CONNECTION_LOSS.*only the user 1001 may/);
           const host = await startUntil('connected', asUser(1001) + CONNECT);
           const root = await startUntil('holds', connecting('{ sessionTimeoutMs: 3_600_000 }') + HOLDING);
           const waiter = await startUntil('asked', asUser(1001) + CONNECT + HOLDING);

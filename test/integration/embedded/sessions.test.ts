@@ -203,6 +203,16 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       );
     });
 
+    it.concurrent('is hosted by a process whose thread pool is stuck', long, async (test) => {
+      const { startUntil } = newPlace(test);
+      // Opening a pipe waits for a writer, which never comes.
+      const stuck = `(await import('node:child_process')).execFileSync('mkfifo', ['pipe']);
+        const { open } = await import('node:fs');
+        for (let count = 0; count < 8; count++) open('pipe', () => undefined);`;
+      await startUntil('connected', stuck + connecting());
+      await startUntil('holds', connecting() + HOLDING);
+    });
+
     it.concurrent('has TTL znodes', long, async (test) => {
       await newPlace(test).startUntil(
         'made',

@@ -26,7 +26,7 @@ import { SystemRandom } from '../system-random.ts';
 import { TcpStream } from '../tcp-stream.ts';
 import { SystemClock } from '../time/system-clock.ts';
 import { AbsentSessions } from './absent-sessions.ts';
-import { changesAtOnce } from './changes-at-once.ts';
+import { callsInThread } from './calls-in-thread.ts';
 
 const MIB = 1024 * 1024;
 
@@ -71,7 +71,7 @@ export interface FolderHostOptions {
 export async function hostFolder(folder: string, { runLog, onServing, mayStop }: FolderHostOptions): Promise<void> {
   const run = new RunFolder(folder);
   const config = completeConfig({ ...SETTINGS, dataDir: folder });
-  const folders = await DataFolders.open(config, runLog, { changes: changesAtOnce });
+  const folders = await DataFolders.open(config, runLog, { calls: callsInThread });
   const listener = createServer();
   const state: { failure?: Error; isStranded?: true; usedAt: Millis } = { usedAt: 0 };
   const clock = new SystemClock();
@@ -96,6 +96,8 @@ export async function hostFolder(folder: string, { runLog, onServing, mayStop }:
     },
     onStranded: () => {
       state.isStranded = true;
+      // Its clients must meet the next host, whose id tells them what has happened.
+      listener.close();
     },
   });
   const numberOfAddress = () => lstatSync(run.pathOf('server'), { bigint: true, throwIfNoEntry: false })?.ino;
@@ -105,7 +107,7 @@ export async function hostFolder(folder: string, { runLog, onServing, mayStop }:
     );
     await catchUp(server, folders);
     await server.absent.takeOver();
-    if (!run.read('id')) writeFileSync(run.pathOf('id'), randomUUID());
+    if (server.database.lastZxid === ZERO_ZXID || !run.read('id')) writeFileSync(run.pathOf('id'), randomUUID());
     if (state.failure !== undefined) throw state.failure;
     await run.listen('server', listener);
     // A connection could not be accepted. Its client tries again.
