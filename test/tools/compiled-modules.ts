@@ -108,6 +108,11 @@ async function bundle(sources: readonly string[], aliases: Aliases, dir: string)
     preserveEntrySignatures: 'allow-extension',
     output: {
       dir,
+      // Tests tell the frames of a stack apart by their folders.
+      chunkFileNames: ({ moduleIds }) => {
+        const source = moduleIds.findLast((id) => known.has(id));
+        return `${source ? `${relative(root, dirname(source)).replaceAll(sep, '/')}/` : ''}[name]-[hash].js`;
+      },
       keepNames: true,
       sourcemap: true,
       sourcemapExcludeSources: true,
