@@ -1,7 +1,8 @@
 /** Programs that share a folder, as processes on the packed tarball. */
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
+import { hostOf } from '../../support/embedded/journal.fixture.ts';
 import { installExamples } from '../../support/process/installed-examples.fixture.ts';
 import { startProgram } from '../../support/process/program.fixture.ts';
 
@@ -64,7 +65,7 @@ export function usePlaces() {
         await program.prints(text);
         return program;
       },
-      hostPid: (): number => Number(/\d+/.exec(readFileSync(join(cwd, 'data/run/host'), 'utf8'))),
+      hostPid: (): number => hostOf(join(cwd, 'data')),
     };
   };
 }
