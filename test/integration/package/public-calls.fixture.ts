@@ -59,7 +59,8 @@ export function publicCalls(entries: readonly string[]): (PublicCall & { readonl
         const names = (test: (option: ts.Symbol) => boolean) =>
           typeOf(last)
             .getProperties()
-            .filter(test)
+            // No program has the symbols of our own options.
+            .filter((option) => !option.name.startsWith('__@') && test(option))
             .map(({ name }) => name);
         const takes = (kind: ts.TypeFlags) => (option: ts.Symbol) =>
           partsOf(typeOf(option)).some(({ flags }) => flags & kind);
