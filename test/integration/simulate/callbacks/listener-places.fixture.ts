@@ -101,7 +101,8 @@ export const LISTENER_PLACES: Place[] = [
     'GroupMember',
     ['membersChanged'],
     (client) => new recipes.GroupMember(client, PATH, `${client.sessionId}`),
-    AT_EACH_SESSION,
+    // Each of the five members has a new session after each block of 20 s, and that is an event for all.
+    { ...AT_EACH_SESSION, pauseMs: 4000 },
   ),
   ...listeners(
     'PersistentNode',
