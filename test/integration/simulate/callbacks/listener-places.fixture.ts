@@ -101,8 +101,7 @@ export const LISTENER_PLACES: Place[] = [
     'GroupMember',
     ['membersChanged'],
     (client) => new recipes.GroupMember(client, PATH, `${client.sessionId}`),
-    // Each of the five members has a new session after each block of 20 s, and that is an event for all.
-    { ...AT_EACH_SESSION, pauseMs: 4000 },
+    AT_EACH_SESSION,
   ),
   ...listeners(
     'PersistentNode',
