@@ -61,7 +61,7 @@ export { failsAllWrites, isOutage, isRefused, isSessionOver, isTransient } from 
 export { PersistentWatchSupport } from './features/persistent-watch-support.ts';
 export { isFolder, toFolderString } from './folder/folder-string.ts';
 export { ANY_FOLDER, allowHosting } from './folder/host-starters.ts';
-export { toFolderError } from './folder/reach-folder.ts';
+export { toFolderError, toOwnerError } from './folder/reach-folder.ts';
 export { closeAtExit, outlastProcess } from './framework/close-at-exit.ts';
 export { getOrCreate } from './get-or-create.ts';
 export { debugLogger, isLogging } from './logger.ts';

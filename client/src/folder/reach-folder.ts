@@ -46,12 +46,17 @@ function requireOwnFolder(folder: string, run: RunFolder): void {
   // Windows has no such ids, and root may visit every folder.
   if (!user) return;
   const { uid } = statSync(run.path);
-  if (uid !== user) throw toFolderError(folder, `it belongs to the user ${uid}. ${REMEDIES.EACCES}`);
+  if (uid !== user) throw toOwnerError(folder, uid);
 }
 
+const AS_OWNER = 'Run this process as its owner, or take another folder';
+
+export const toOwnerError = (folder: string, owner: number): FolderError =>
+  toFolderError(folder, `it belongs to the user ${owner}. ${AS_OWNER}`);
+
 const REMEDIES: Readonly<Record<string, string>> = {
-  EACCES: 'Run this process as its owner, or take another folder',
-  EPERM: 'Run this process as its owner, or take another folder',
+  EACCES: AS_OWNER,
+  EPERM: AS_OWNER,
   EROFS: 'Take a folder that can be written',
   ENOSPC: 'Free some space on its disk',
   EDQUOT: 'Free some space on its disk',

@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { Worker } from 'node:worker_threads';
-import { debugLogger, toFolderError } from 'zookeeper-client-ts/internal';
+import { debugLogger, toFolderError, toOwnerError } from 'zookeeper-client-ts/internal';
 import { RunFolder } from 'zookeeper-protocol-ts/folder/internal';
 import { PROGRAM } from './program.ts';
 import { whyShared } from './shared-folder.ts';
@@ -54,12 +54,10 @@ function noteFailure(folder: string, error: unknown): void {
 function requireOwner(folder: string, run: RunFolder): void {
   const user = process.geteuid?.();
   // An unused folder, such as a new volume, often belongs to root and is open to its future user.
-  const owner =
-    ownerOf(run.path) ?? ownerOf(join(folder, 'version-2')) ?? (user === 0 ? ownerOf(folder) : user) ?? user;
-  if (user === undefined || owner === user) return;
-  const remedy = 'Run this process as its owner, or take another folder';
-  if (user === 0) throw new Error(`no process hosts this folder, and only the user ${owner} may. ${remedy}`);
-  throw toFolderError(folder, `it belongs to the user ${owner}. ${remedy}`);
+  const owner = ownerOf(run.path) ?? ownerOf(join(folder, 'version-2')) ?? (user === 0 ? ownerOf(folder) : undefined);
+  if (user === undefined || owner === undefined || owner === user) return;
+  if (user !== 0) throw toOwnerError(folder, owner);
+  throw new Error(`no process hosts this folder, and only the user ${owner} may. Run this process as that user`);
 }
 
 function ownerOf(path: string): number | undefined {
