@@ -6,7 +6,7 @@ import { expect, inject, it, onTestFinished } from 'vitest';
 import {
   expectAtOnce,
   FIRST_PROGRAM,
-  hostOf,
+  hostIn,
   LEADING,
   OTHERS,
   tokenIn,
@@ -27,11 +27,11 @@ async function electAndKill(node: string, file: string, cwd: string): Promise<vo
   const second = startProgram(node, [file], { cwd });
   await Promise.all([WAITING, /^importing$/m, /^greeting: hello$/m].map(second.prints));
   expect(second.stdout).not.toMatch(LEADING);
-  expect(await hostOf(cwd)).toBe(first.pid);
+  expect(hostIn(cwd)).toBe(first.pid);
 
   await expectAtOnce(() => Promise.all([first.stop('SIGKILL'), second.prints(LEADING)]));
   expect(tokenIn(second.stdout)).toBeGreaterThan(tokenIn(first.stdout));
-  expect(await hostOf(cwd)).toBe(second.pid);
+  expect(hostIn(cwd)).toBe(second.pid);
   expect(await second.stop('SIGINT')).toBe('SIGINT');
   expect(first.stderr + second.stderr).toMatch(/^zookeeper:recipe waiting .*\n$/);
 }

@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import { expect, inject, it } from 'vitest';
 import { card, hasNoBrowser, openPage, shows } from '../support/console/browser.fixture.ts';
 import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
-import { expectAtOnce, hostOf } from '../support/manual/first-program.fixture.ts';
+import { expectAtOnce, hostIn } from '../support/manual/first-program.fixture.ts';
 import { brokenLinks } from '../support/manual/links.fixture.ts';
 import { startProgram } from '../support/process/program.fixture.ts';
 import { run, write } from '../support/process/user.fixture.ts';
@@ -55,7 +55,7 @@ it.skipIf(hasNoBrowser)('the tutorial ends with a killed leader, and its success
   await shows(election, new RegExp(`Leader worker ${leader}.*worker ${successor}`));
   expect(second.stdout).not.toContain('sending');
 
-  expect(await hostOf(cwd)).toBe(Number(leader));
+  expect(hostIn(cwd)).toBe(Number(leader));
   await expectAtOnce(async () => {
     await type(kill.replace('PID', leader));
     await second.prints(takesOver);

@@ -9,7 +9,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, inject, it } from 'vi
 import {
   expectAtOnce,
   FIRST_PROGRAM,
-  hostOf,
+  hostIn,
   LEADING,
   OTHERS,
   tokenIn,
@@ -59,7 +59,7 @@ describe.skipIf(lacksWine)('on Windows', () => {
     const cwd = await write(join(wine.project, 'two'), { 'main.mjs': FIRST_PROGRAM });
     const lines = ['cd two', 'node main.mjs'];
     const first = await wine.start(lines, LEADING, ...OTHERS);
-    const host = await hostOf(cwd);
+    const host = hostIn(cwd);
     const second = await wine.follow(lines, WAITING, /^importing$/m, /^greeting: hello$/m);
     expect(await second()).toContain(`:${host};`);
     expect(await second()).not.toMatch(LEADING);
@@ -67,7 +67,7 @@ describe.skipIf(lacksWine)('on Windows', () => {
     await wine.run(`taskkill /f /pid ${host}`);
     await expectAtOnce(() => expect.poll(second).toMatch(LEADING));
     expect(tokenIn(await second())).toBeGreaterThan(tokenIn(first));
-    expect(await hostOf(cwd)).not.toBe(host);
+    expect(hostIn(cwd)).not.toBe(host);
 
     await wine.run('cd two', 'npx zkcli -server file:./data set /config/greeting "hello, Windows"');
     await expect.poll(second).toMatch(/^greeting: hello, Windows$/m);

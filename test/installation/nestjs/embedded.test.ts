@@ -2,7 +2,7 @@
 import { cp, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
-import { hostOf, LEADING, tokenIn } from '../../support/manual/first-program.fixture.ts';
+import { hostIn, LEADING, tokenIn } from '../../support/manual/first-program.fixture.ts';
 import { startProgram } from '../../support/process/program.fixture.ts';
 import { run, write } from '../../support/process/user.fixture.ts';
 
@@ -48,14 +48,14 @@ describe.for(inject('nestProjects'))('Nest $major in a folder', (project) => {
       startProgram(process.execPath, ['../dist/main.mjs', JSON.stringify({ ...options, ...more })], { cwd });
     if (host !== 'the leader') {
       const bystander = start({ workers: false });
-      await expect.poll(() => hostOf(cwd)).toBe(bystander.pid);
+      await expect.poll(() => hostIn(cwd)).toBe(bystander.pid);
     }
     const first = start();
     await first.prints(LEADING);
     const second = start();
     await second.prints('waiting at /master');
     expect(second.stdout).not.toMatch(LEADING);
-    expect((await hostOf(cwd)) === first.pid).toBe(host === 'the leader');
+    expect(hostIn(cwd) === first.pid).toBe(host === 'the leader');
 
     const killedAt = performance.now();
     await first.stop('SIGKILL');

@@ -27,6 +27,7 @@ const held = lockManager(client, '/locks').request('a', ({ signal, token }) => {
   console.log('holds ' + token + ' at ' + Date.now());
   return new Promise((resolve) => signal.addEventListener('abort', resolve)).then(() => console.log('aborted'));
 });
+// It rejects after its signal, which the line above reports.
 held.catch(() => undefined);
 await sleep(100);
 console.log('asked');

@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import {
   expectAtOnce,
   FIRST_PROGRAM,
-  hostOf,
+  hostIn,
   LEADING,
   OTHERS,
   tokenIn,
@@ -58,7 +58,7 @@ describe.skipIf(isSkipped('the first program', ['tar']))('the first program', ()
     const second = start(cwd);
     await second.prints(/^importing$/m, /^greeting: hello$/m);
     await expect.poll(() => (first.output() + second.output()).match(/^sending/gm)).toHaveLength(2);
-    expect(await hostOf(cwd)).toBe(first.pid);
+    expect(hostIn(cwd)).toBe(first.pid);
     return [first, second];
   }
 

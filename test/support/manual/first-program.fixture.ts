@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { hostOf } from '../embedded/journal.fixture.ts';
 import { root } from '../process/user.fixture.ts';
 import { blocksOf } from './blocks.fixture.ts';
 
@@ -15,9 +16,7 @@ export const WAITING = /^zookeeper:recipe waiting at \/master behind /m;
 export const tokenIn = (output: string): bigint => BigInt(LEADING.exec(output)?.[1] ?? expect.unreachable(output));
 
 /** The id of the process that hosts `./data`. */
-export async function hostOf(cwd: string): Promise<number> {
-  return Number(/^process (\d+)/.exec(await readFile(join(cwd, 'data/run/host'), 'utf8'))?.[1]);
-}
+export const hostIn = (cwd: string): number => hostOf(join(cwd, 'data'));
 
 /** Fails if a hand-over has waited for a session to time out. A new host gives each session its whole 16 s again. */
 export async function expectAtOnce(handOver: () => Promise<unknown>): Promise<void> {
