@@ -24,14 +24,15 @@ const LINGER_MS = 2_000;
 export class SteadyChildren<T> {
   readonly #client: CuratorFramework;
   readonly #cache: PathChildrenCache<T>;
-  readonly #onChange: () => void;
+  readonly #onChange: (removedPath?: string) => void;
   readonly #loop: RecipeLoop;
   /** Deleted children by path, the oldest deletion first. */
   readonly #lingering = new Map<string, { readonly child: ChildData<T>; readonly until: number }>();
   #offlineSince: number | undefined;
   #recoveringUntil = Number.NEGATIVE_INFINITY;
 
-  constructor(client: CuratorFramework, cache: PathChildrenCache<T>, onChange: () => void) {
+  /** @param onChange gets the path if the change is a deletion that shows at once */
+  constructor(client: CuratorFramework, cache: PathChildrenCache<T>, onChange: (removedPath?: string) => void) {
     this.#client = client;
     this.#cache = cache;
     this.#onChange = onChange;
@@ -43,7 +44,7 @@ export class SteadyChildren<T> {
     cache.on('childUpdated', () => onChange());
     cache.on('childRemoved', (child) => {
       const now = client.clock.now();
-      if (now >= this.#recoveringUntil || child.stat.ephemeralOwner === NO_SESSION) return onChange();
+      if (now >= this.#recoveringUntil || child.stat.ephemeralOwner === NO_SESSION) return onChange(child.path);
       this.#lingering.set(child.path, { child, until: now + LINGER_MS });
       this.#loop.wake();
     });

@@ -36,6 +36,19 @@ describe('GroupMember', () => {
     expect(scripted.client.requests.at(-1)).toBe('delete /a/me');
   });
 
+  it('emits one event when its own znode is replaced, because it has never left its list', async () => {
+    const { scripted, member, seen } = memberOf();
+    const starting = member.start();
+    await settle();
+    await scripted.stream.tell(current(znode('/a')), current(znode('/a/me', 'mine')), synced);
+    await starting;
+    await scripted.stream.tell(deleted(znode('/a/me', 'mine')));
+    expect(seen).toEqual([]);
+    await scripted.stream.tell(created(znode('/a/me', 'mine')));
+    expect(seen).toEqual(['me=mine']);
+    await member.close();
+  });
+
   it('says itself what it was told, before the servers have it', async () => {
     const { scripted, member } = memberOf();
     const starting = member.start();

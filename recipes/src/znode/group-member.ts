@@ -89,7 +89,9 @@ export class GroupMember<T = Uint8Array> extends Listenable<GroupMemberEvents<T>
     this.id = id;
     this.#node = new PersistentNode(client, joinPath(path, id), { data, serializer });
     this.#cache = new PathChildrenCache(client, path, { serializer });
-    const tell = () => {
+    const tell = (removedPath?: string) => {
+      // It stays in its own list. The return of its znode is an event, for a program that has stopped at LOST.
+      if (removedPath === joinPath(path, id)) return;
       if (this.#awaitsItself && this.#isCached) this.#awaitsItself = false;
       else if (this.#isStarted) this.#events.emit('membersChanged', this.getCurrentMembers());
     };
