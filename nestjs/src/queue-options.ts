@@ -35,7 +35,8 @@ export async function chooseOptions(container: ModulesContainer, path: string, o
   if (chosen === undefined) {
     if (usable.length < all.length)
       warnOfMistake(
-        `the options of the queue ${path} come from a provider that injects this queue, so a registration by name alone can't get them: compute them without the queue`,
+        `a Nest module registers the queue ${path} by its name only, and gets the default options. It can't get another module's ` +
+          'options, because their factory depends on this very queue. Compute the options without injecting the queue',
       );
     return {};
   }
@@ -52,7 +53,8 @@ function unlessStuck(path: string, asking: Promise<unknown[]>): Promise<unknown[
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
       warnOfMistake(
-        `another module's options for the queue ${path} have not come within ${PATIENCE_MS / 1_000} s, so a registration by name alone goes without them: compute them sooner, and without the queue`,
+        `a Nest module registers the queue ${path} by its name only, and gets the default options. The factory of another module's ` +
+          `options has not returned within ${PATIENCE_MS / 1_000} s. Make that factory faster, and don't let it wait for the queue`,
       );
       resolve([]);
     }, PATIENCE_MS);

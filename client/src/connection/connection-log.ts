@@ -116,7 +116,7 @@ function describeLoss(handle: ZooKeeper, cause: ConnectionStateInput['kind']): s
   if (sessionId === NO_SESSION) return `no session could be opened${reasons}`;
   const session = `session ${toHex(sessionId)}`;
   if (handle.state === 'AUTH_FAILED') return `${session} has ended: the server did not accept the credentials`;
-  if (cause === 'connected') return `${session} has replaced the former one`;
+  if (cause === 'connected') return `the former session has ended, and the client goes on with ${session}`;
   if (cause === 'expired' && handle.state === 'CLOSED') return `${session} has ended on the servers`;
   if (cause !== 'leaseEnded' || !Number.isFinite(leaseEnd)) return `${session} has ended`;
   const silentMs = Math.round(clock.now() - (leaseEnd - sessionTimeoutMs));

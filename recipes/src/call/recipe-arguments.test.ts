@@ -80,7 +80,7 @@ it('tells of a delay where a time is wanted, and of a limit that has another nam
   const held = await new recipes.InterProcessMutex(client, '/a').acquire({ timeout: 5000 });
   await held.release();
   expect(told()).toEqual([
-    'dueAt is a time, ms since 1970, and this one was soon after: for a delay, add it to Date.now()',
+    'dueAt is a time in ms since 1970, and yours looks like a delay, so the item is due at once: pass Date.now() + delay',
     'acquire(options) has no option "timeout", which is ignored: did you mean timeoutMs?',
   ]);
 });

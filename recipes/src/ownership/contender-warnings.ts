@@ -62,8 +62,8 @@ export class ContenderWarnings {
     if (paths.has(this.#path)) return;
     warnedPaths.set(this.#client, paths.add(this.#path));
     warnOfMistake(
-      `waiting at ${this.#path} for ${name}, a contender of another program. If that program sorts by name, both can wait ` +
-        `forever. A mutex or an election joins its line with { plainName: '${lineNameOf(name)}' }`,
+      `waiting at ${this.#path} for ${name}, which another library has created. Libraries that order such znodes by their whole ` +
+        `names can wait for us forever, while we wait for them. To use their kind of name, give your mutex or election { plainName: '${lineNameOf(name)}' }`,
     );
   }
 }

@@ -67,7 +67,11 @@ export class PredecessorWatch {
 
   #describe({ znode, sessionId, data }: FirstInLine): Wait {
     const isNameless = data === '' || data === SEMAPHORE_MUTEX;
-    if (sessionId === NO_SESSION) return { what: `behind ${znode}, which is not ephemeral`, hasNoHint: true };
+    if (sessionId === NO_SESSION)
+      return {
+        what: `behind ${znode}, which is not ephemeral and so stays until somebody deletes it`,
+        hasNoHint: true,
+      };
     const what = `behind ${isNameless ? `the session ${toHex(sessionId)}` : shorten(data)}`;
     return { what, hasNoHint: sessionId === this.#client.sessionId };
   }

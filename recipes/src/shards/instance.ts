@@ -237,7 +237,7 @@ export class Instance extends Listenable<ShardsEvents> {
     if (own.isDraining && strandsKeys(group, own.uuid, assignment)) this.#planner.setKeys(assignment.claim.keys);
     const { heldUpBy } = assignment;
     if (heldUpBy === undefined) this.#notice.stop();
-    else this.#notice.waitFor(() => ({ what: `behind ${heldUpBy.id}, which has keys and does not answer` }));
+    else this.#notice.waitFor(() => ({ what: `behind ${heldUpBy.id}, which does not hand over its keys` }));
     this.#follow();
     return assignment;
   };

@@ -19,8 +19,8 @@ export function warnIfTooMany(
     const { count, bytesMax } = await client.zookeeper.countFitting(paths);
     if (count === paths.length) return done(false);
     const line =
-      `shards ${path}: one instance can hold only about ${count} of the ${paths.length} keys, so its last survivor would ` +
-      `leave the others without an owner. On Apache's servers, a session's ephemeral paths are limited to ${bytesMax} bytes. ` +
+      `shards ${path}: one instance can hold only about ${count} of the ${paths.length} keys. If only one instance is left, ` +
+      `the other keys will have no owner. On Apache's servers, a session's ephemeral paths are limited to ${bytesMax} bytes. ` +
       'Use fewer or shorter keys, or raise jute.maxbuffer on all servers and then frameBytesMax';
     client.log('alert', () => ({ line, recipe: 'shards', path }));
     return done(true);

@@ -5,7 +5,7 @@ import { likeApache } from '../ensemble/versions.fixture.ts';
 import { WITH_READ_ONLY } from '../modes/modes.fixture.ts';
 import { Stage, TICK_MS, TIMEOUT_MS } from './stage.fixture.ts';
 
-const missedPromises = (warnings: string[]) => warnings.filter((line) => line.includes('does not promise'));
+const missedPromises = (warnings: string[]) => warnings.filter((line) => line.includes("acts as 'standard'"));
 
 describe('an ownership', () => {
   it.each([1, 3])('ends a third of the timeout before its lease, when %i servers are out of reach', async (voters) => {

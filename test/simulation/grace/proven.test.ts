@@ -29,7 +29,7 @@ it('a holder writes only while its ensemble has an Apache member, and keeps its 
   await stage.world.runFor(3000);
   expect(await transactionsOf(stage)).toBe(0);
   expect([end, holder.states]).toEqual([{}, ['SUSPENDED', 'RECONNECTED']]);
-  expect(holder.warnings.join()).not.toContain('does not promise');
+  expect(holder.warnings.join()).not.toContain("acts as 'standard'");
 });
 
 describe('on servers without leases,', () => {

@@ -111,7 +111,7 @@ export class Day {
     const tap = new AnswerTap(clock, proxy);
     const hosts = this.ensemble.names.map((server) => `${server}:2181`).join();
     const ignore = () => undefined;
-    const warn = (line: string) => line.includes('does not promise') && this.violation(`${name} warns: ${line}`);
+    const warn = (line: string) => line.includes("acts as 'standard'") && this.violation(`${name} warns: ${line}`);
     const logger = { debug: ignore, info: ignore, warn, error: ignore };
     const options = {
       ...(this.#isProven ? recommendedForApache : recommended),

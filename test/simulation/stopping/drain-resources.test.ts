@@ -79,7 +79,9 @@ describe.each(Object.entries(WORKERS))('a shutdown, with %s as its worker,', (_,
       await new Promise((resolve) => jobs.on('done', resolve));
     });
     expect(seconds).toBe(21);
-    expect(warnings).toEqual(['the server may wait for a job or a message, so the consumers go on until it is closed']);
+    expect(warnings).toEqual([
+      'the shutdown has waited 20 s for the server to close. That may wait for a job or a message, so the workers take these again until it is closed. To end the shutdown sooner, pass timeoutMs to closeOnSignals',
+    ]);
   });
 
   it('waits for a job that has begun meanwhile, however long the resource took', async () => {

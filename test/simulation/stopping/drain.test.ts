@@ -415,7 +415,7 @@ describe('a drain', () => {
       `info: after 1 s, the shutdown still waits for ${all}`,
       `after 4 s, the shutdown still waits for ${all}`,
       `the shutdown's time is up, and it waits no longer for ${all}`,
-      'a consumer of /w takes no work: its client was drained',
+      'a consumer of /w takes no work: it was started after its client was drained by a shutdown or by drain()',
     ]);
     expect(await run.perform(() => jobs.counts())).toMatchObject({ waiting: 4, running: 0 });
   });

@@ -69,7 +69,7 @@ export class EphemeralBudget {
     if (created.creator !== 'program')
       return new EphemeralLimitError(`${problem}. ${ADVICE}. Refused: ${path}`, { path });
     this.#hasWarned = true;
-    warn(`${problem}. ${ADVICE}. Created all the same: ${path}`);
+    warn(`${problem}. ${ADVICE}. ${path} was created all the same: delete such znodes before the session ends`);
     return 'send';
   }
 
@@ -113,5 +113,5 @@ export class EphemeralBudget {
 }
 
 const ADVICE =
-  "Apache's servers fail at the end of a larger session, and don't start again. Use shorter paths or more clients, or " +
-  'raise jute.maxbuffer on all servers and then frameBytesMax. Our servers lift the limit once all members have joined';
+  "When so large a session ends, Apache's servers crash and don't start again. Use shorter paths or more clients, or " +
+  'raise jute.maxbuffer on all servers and then frameBytesMax. There is no limit if all servers are zkserver and have been up';

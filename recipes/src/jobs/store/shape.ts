@@ -152,11 +152,11 @@ export class Shape {
       if (!hasCode(refusal.error, 'NO_NODE', 'NODE_EXISTS', 'BAD_VERSION')) throw refusal.error;
       return;
     }
-    const line = `the job queue ${path} had lost ${missing.length} of its folders, which were made again`;
-    const paused = lacksFlag && !missing.includes(layout.active) ? ', and it is paused' : '';
-    const unlimited = missing.includes(layout.settings) ? ', and it has lost its limits' : '';
+    const line = `the job queue ${path} had lost ${missing.length} of the znodes that every queue has, and they were made again.`;
+    const paused = lacksFlag && !missing.includes(layout.active) ? ' It is paused now: call resume().' : '';
+    const unlimited = missing.includes(layout.settings) ? ' It has lost its limits: call configure() again.' : '';
     this.#client.log('alert', () => ({
-      line: `${line}${paused}${unlimited}: to drop a queue, call destroy()`,
+      line: `${line}${paused}${unlimited} If you meant to remove the whole queue, call destroy()`,
       recipe: 'JobQueue',
       path,
     }));

@@ -167,7 +167,9 @@ export class Repair {
     }
     if (mending.count === 0) return false;
     const { path } = layout;
-    const line = `the job queue ${path} had lost znodes (${finding}), and was repaired: to drop a queue, call destroy()`;
+    const line =
+      `the job queue ${path} had lost znodes (${finding}), and is repaired: every job whose data is left will run. ` +
+      "Don't delete a queue's znodes by hand. If you meant to remove the whole queue, call destroy()";
     if (!quota.wasFull) client.log('alert', () => ({ line, recipe: 'JobQueue', path }));
     return true;
   }
