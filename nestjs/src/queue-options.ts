@@ -53,7 +53,7 @@ function unlessStuck(path: string, asking: Promise<unknown[]>): Promise<unknown[
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
       warnOfMistake(
-        `a Nest module registers the queue ${path} by its name only, and gets the default options. The factory of another module's ` +
+        `if a Nest module registers the queue ${path} by its name only, it gets the default options. The factory of another module's ` +
           `options has not returned within ${PATIENCE_MS / 1_000} s. Make that factory faster, and don't let it wait for the queue`,
       );
       resolve([]);

@@ -237,7 +237,8 @@ export class Instance extends Listenable<ShardsEvents> {
     if (own.isDraining && strandsKeys(group, own.uuid, assignment)) this.#planner.setKeys(assignment.claim.keys);
     const { heldUpBy } = assignment;
     if (heldUpBy === undefined) this.#notice.stop();
-    else this.#notice.waitFor(() => ({ what: `behind ${heldUpBy.id}, which does not hand over its keys` }));
+    else
+      this.#notice.waitFor(() => ({ what: `behind ${heldUpBy.id}, an instance of the shards that does not answer` }));
     this.#follow();
     return assignment;
   };
