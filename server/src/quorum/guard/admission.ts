@@ -117,8 +117,11 @@ export class Admission {
       if (!hasQuorum && this.#hasRunAlone) why ??= `${what}, and this server has run alone. ${SEE_MANUAL}`;
       const heard = this.#heard.get(address);
       if (heard === undefined || now() > heard.at + GONE_MS) continue;
+      // A member that has missed the last reconfig looks like one that was rolled back, until it notices that its leader is gone.
+      const mayLag =
+        id === identity().id?.value ? ' If a reconfig has just taken place, wait: it may only lag behind.' : '';
       if (heard.sharesClients)
-        why ??= `${what}. If that server has the wrong data, stop it. Otherwise stop this one, which may serve once that one is down. ${SEE_MANUAL}`;
+        why ??= `${what}.${mayLag} If that server has the wrong data, stop it. Otherwise stop this one, which may serve once that one is down. ${SEE_MANUAL}`;
       else if (!hasQuorum) why ??= `${what}. Start the other members, so that a quorum can decide`;
     }
     return why;
