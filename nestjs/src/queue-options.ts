@@ -36,7 +36,7 @@ export async function chooseOptions(container: ModulesContainer, path: string, o
     if (usable.length < all.length)
       warnOfMistake(
         `a Nest module registers the queue ${path} by its name only, and gets the default options. It can't get another module's ` +
-          'options, because their factory depends on this very queue. Compute the options without injecting the queue',
+          'options, because they come from a provider that injects this queue. Compute the options without the queue',
       );
     return {};
   }
@@ -53,8 +53,8 @@ function unlessStuck(path: string, asking: Promise<unknown[]>): Promise<unknown[
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
       warnOfMistake(
-        `if a Nest module registers the queue ${path} by its name only, it gets the default options. The factory of another module's ` +
-          `options has not returned within ${PATIENCE_MS / 1_000} s. Make that factory faster, and don't let it wait for the queue`,
+        `if a Nest module registers the queue ${path} by its name only, it gets the default options. Another module's options ` +
+          `have not come within ${PATIENCE_MS / 1_000} s. Make their factory faster, and don't let it wait for the queue`,
       );
       resolve([]);
     }, PATIENCE_MS);
