@@ -26,9 +26,6 @@ const PROMPT_MS = 500;
 /** A client notices silence after two thirds of its session timeout. `close()` then waits up to 2 s. */
 const OFFLINE_SHUTDOWN_MS = (SESSION_TIMEOUT_MS * 2) / 3 + 2_000 + PROMPT_MS;
 
-/** What a program without a logger prints of an outage that has cost it no work. */
-const OUTAGE_LINE = /^zookeeper:framework (lost the session: |no session could be opened yet )/;
-
 /** One run of an example. */
 interface Run {
   readonly world: SimulatedWorld;
@@ -98,13 +95,9 @@ async function shutDown(
 async function shutDownInOutage(world: SimulatedWorld, service: SimulatedProcess): Promise<void> {
   await sleep(Math.random() * (Math.random() < 0.7 ? 40 : 2_000));
   void service.cutOff(Number.POSITIVE_INFINITY);
-  const sessionEndsAt = Date.now() + SESSION_TIMEOUT_MS;
   await sleep(Math.random() * 2 * SESSION_TIMEOUT_MS);
   void service.sigterm(Number.POSITIVE_INFINITY);
-  // A job that has run would run again without its stored result. So its worker tries for as long as the session lasts.
-  const storingMs = service.output.some((line) => line.startsWith('begins ')) ? sessionEndsAt - Date.now() : 0;
-  const withinMs = Math.max(OFFLINE_SHUTDOWN_MS, storingMs + PROMPT_MS);
-  await world.eventually(`${service.name} ends without servers`, () => service.state === 'down', withinMs);
+  await world.eventually(`${service.name} ends without servers`, () => service.state === 'down', OFFLINE_SHUTDOWN_MS);
 }
 
 const linesOf = (processes: readonly SimulatedProcess[]): string[] => processes.flatMap(({ output }) => output);
@@ -215,7 +208,7 @@ it('the mail service ends every job, and its producers print the results', LONG,
       if (job?.crashes === 3) expect(job).toMatchObject({ state: 'failed' });
       else if (to.includes('@')) expect(job).toMatchObject({ state: 'done', result: `sent to ${to}`, attempts: 1 });
       else expect(job).toMatchObject({ state: 'failed', error: { message: `${to} is no address` }, attempts: 1 });
-      const printed = producers.get(to)?.output.findLast((line) => !OUTAGE_LINE.test(line));
+      const printed = producers.get(to)?.output.at(-1);
       if (producers.has(to) && printed !== job?.result)
         expect(printed).toMatch(to.includes('@') ? /^JobFailedError: .*(died|crash)/ : /^JobFailedError/);
     }
@@ -264,7 +257,9 @@ const BROKEN = 'DeserializationError';
  */
 function explain({ name, output }: SimulatedProcess, history: readonly string[]) {
   let position = 0;
-  const own = output.filter((line) => !OUTAGE_LINE.test(line));
+  const own = output.filter(
+    (line) => !/^zookeeper:framework (lost the session: |no session could be opened yet )/.test(line),
+  );
   return own.flatMap((line, index) => {
     if (line.startsWith('listens ')) return [];
     const isStart = own[index + 1]?.startsWith('listens ') ?? false;
