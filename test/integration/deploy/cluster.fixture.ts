@@ -178,8 +178,10 @@ export class Cluster {
 
   async #actAsKubelet(): Promise<void> {
     for (; !this.#isClosed; await sleep(200)) {
-      for (const claim of (await this.#call('GET', '/api/v1/persistentvolumeclaims')).items)
+      for (const claim of (await this.#call('GET', '/api/v1/persistentvolumeclaims')).items) {
         if (claim.status.phase === 'Pending') await this.#provide(claim);
+        else await this.#remindScheduler(claim);
+      }
       const { items } = await this.#call('GET', '/api/v1/pods?fieldSelector=spec.nodeName!=');
       const running = items.filter(
         ({ metadata, spec }: Rendered) =>
@@ -221,6 +223,16 @@ export class Cluster {
         hostPath: { path: join(this.#folder, uid) },
       },
     });
+  }
+
+  /**
+   * The scheduler can hear that a claim is bound before its own cache shows that. It then tries the pod in vain, and not
+   * again for five minutes. One more change of the claim makes it try again.
+   */
+  async #remindScheduler({ metadata: { namespace, name, annotations } }: Rendered): Promise<void> {
+    if (annotations?.reminded !== undefined) return;
+    const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`;
+    await this.#report('PATCH', path, { metadata: { annotations: { reminded: 'yes' } } });
   }
 
   /** The object may have changed or gone since it was listed. The next round sees that. */
