@@ -331,7 +331,7 @@ describe.each(KINDS)('%s', (_, kind) => {
 
 describe('a stream of jobs that ends right after its queue was closed', () => {
   it.each([[{}], [jobs.attempts(1)]])('lets the others pass a bad job behind share, with %o', async (options) => {
-    const { run, handle, supervise, outcome } = await setUp(jobs);
+    const { run, handle, supervise, outcome, lines } = await setUp(jobs);
     await supervise(
       () =>
         new Promise((resolve) => {
@@ -342,6 +342,7 @@ describe('a stream of jobs that ends right after its queue was closed', () => {
         }),
     );
     expect(await outcome()).toEqual({ done: GOOD, failed: [] });
+    expect(lines.find((line) => /keep leaving/.test(line))).toMatch(/don't unsubscribe after close\(\)$/);
   });
 
   it('never delays its job if it completes', async () => {
