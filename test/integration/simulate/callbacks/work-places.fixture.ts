@@ -222,7 +222,7 @@ export const WORK_PLACES: Place[] = [
     covers: ['LeaderLatch.on(notLeader)'],
     kind: 'work',
     names: ['LeaderLatch', PATH, 'event notLeader'],
-    told: { hangs: /LeaderLatch \/shop, event notLeader: your listener has not returned for/, kills: BY_MANAGER },
+    told: { hangs: /LeaderLatch \/shop, event notLeader: the latch has been waiting/, kills: BY_MANAGER },
     steady: { kills: EACH_START },
     async start(client, code) {
       const latch = new LeaderLatch(client, PATH).start();
