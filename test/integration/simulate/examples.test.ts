@@ -23,8 +23,13 @@ const RECOVERY_MS = 16_000 + SESSION_TIMEOUT_MS;
 const SETTLE_MS = 2 * SESSION_TIMEOUT_MS;
 /** For what needs only a few requests to healthy servers. */
 const PROMPT_MS = 500;
+/** From a write to its answer. */
+const REPLY_MS = 50;
 /** A client notices silence after two thirds of its session timeout. `close()` then waits up to 2 s. */
 const OFFLINE_SHUTDOWN_MS = (SESSION_TIMEOUT_MS * 2) / 3 + 2_000 + PROMPT_MS;
+
+/** The client prints it a moment after the loss, so it may follow a producer's result. */
+const LOST_SESSION = /^zookeeper:framework lost the session: /;
 
 /** One run of an example. */
 interface Run {
@@ -91,13 +96,23 @@ async function shutDown(
   expect(service.output.slice(printedCount).filter((line) => !usual.test(line))).toEqual([]);
 }
 
-/** One more process loses its servers for good, mostly while it is starting. SIGTERM must end it all the same. */
-async function shutDownInOutage(world: SimulatedWorld, service: SimulatedProcess): Promise<void> {
+/**
+ * One more process loses its servers for good, mostly while it is starting. SIGTERM must end it all the same.
+ * @param hasResultToStore whether the cut has left it with a job's result. It may try to store that until its session ends.
+ */
+async function shutDownInOutage(
+  world: SimulatedWorld,
+  service: SimulatedProcess,
+  hasResultToStore = async (_cutAt: number) => false,
+): Promise<void> {
   await sleep(Math.random() * (Math.random() < 0.7 ? 40 : 2_000));
   void service.cutOff(Number.POSITIVE_INFINITY);
+  const cutAt = Date.now();
   await sleep(Math.random() * 2 * SESSION_TIMEOUT_MS);
   void service.sigterm(Number.POSITIVE_INFINITY);
-  await world.eventually(`${service.name} ends without servers`, () => service.state === 'down', OFFLINE_SHUTDOWN_MS);
+  let endsBy = Date.now() + OFFLINE_SHUTDOWN_MS;
+  if (await hasResultToStore(cutAt)) endsBy = Math.max(endsBy, cutAt + SESSION_TIMEOUT_MS + PROMPT_MS);
+  await world.eventually(`${service.name} ends without servers`, () => service.state === 'down', endsBy - Date.now());
 }
 
 const linesOf = (processes: readonly SimulatedProcess[]): string[] => processes.flatMap(({ output }) => output);
@@ -208,7 +223,7 @@ it('the mail service ends every job, and its producers print the results', LONG,
       if (job?.crashes === 3) expect(job).toMatchObject({ state: 'failed' });
       else if (to.includes('@')) expect(job).toMatchObject({ state: 'done', result: `sent to ${to}`, attempts: 1 });
       else expect(job).toMatchObject({ state: 'failed', error: { message: `${to} is no address` }, attempts: 1 });
-      const printed = producers.get(to)?.output.at(-1);
+      const printed = producers.get(to)?.output.findLast((line) => !LOST_SESSION.test(line));
       if (producers.has(to) && printed !== job?.result)
         expect(printed).toMatch(to.includes('@') ? /^JobFailedError: .*(died|crash)/ : /^JobFailedError/);
     }
@@ -243,7 +258,13 @@ it('the mail service ends every job, and its producers print the results', LONG,
     expect(await mails.getJob(idOf('slow@example.org'))).toMatchObject({ attempts: 1, crashes: 0 });
 
     await add('late@example.org', 0);
-    await shutDownInOutage(world, start('d', { env }));
+    const late = start('d', { env });
+    await shutDownInOutage(world, late, async (cutAt) => {
+      const finishedAt = (await mails.getJob(idOf('late@example.org')))?.finishedAt;
+      // The cut may have taken only the reply.
+      const isConfirmed = finishedAt !== undefined && finishedAt.getTime() < cutAt - REPLY_MS;
+      return !isConfirmed && late.output.some((line) => line.startsWith('begins '));
+    });
   }),
 );
 
