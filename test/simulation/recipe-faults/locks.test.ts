@@ -436,6 +436,10 @@ describe('in every seed of lockManager', seeded(), () => {
   });
 });
 
+it('a free lock may wait while its caller sits out a silent attempt to connect', { tags: ['long'] }, async () => {
+  await runLockManager({ seed: 424910572 }, [bursts]);
+});
+
 describe('in every seed with many calls in a round trip', seeded(), () => {
   const covers = ['served in time', 'not available'];
 

@@ -122,6 +122,9 @@ export class Actor {
   /** What is still to strike. */
   readonly #faults: MessageFault[];
   readonly #random: SeededRandom;
+  readonly #strikes: WireStrikes;
+  /** How long the client may wait for the answer to an attempt to connect. Its servers share the session timeout. */
+  readonly #attemptMs: number;
 
   constructor(world: World, harm: Harm, name: string, options: ActorOptions) {
     const { faults, sessionTimeoutMs, policy, servers, isOld, hasProcessName, isCutOff } = options;
@@ -132,7 +135,9 @@ export class Actor {
     const { clock, transport, random } = this.process.clientPorts;
     this.wire = new FaultyTransport({ clock, transport, faults, slowMs: SLOW_MS, lateMs: LATE_MS });
     const tap = new AnswerTap(clock, this.wire);
-    const strikes = new WireStrikes(this.wire, tap, (ms) => this.party.hinder(ms));
+    const strikes = new WireStrikes(clock, this.wire, tap, (ms) => this.party.hinder(ms));
+    this.#strikes = strikes;
+    this.#attemptMs = sessionTimeoutMs / servers.length;
     this.party = harm.join({ process: this.process, tap, policy, isCutOff: () => strikes.look() || isCutOff() });
     this.client = CuratorFramework.builder()
       .connectString(servers.map((server) => `${server}:2181`).join())
@@ -155,6 +160,11 @@ export class Actor {
   /** From then on its ownerships say that they have ended, even if it is frozen. */
   get trustEnd(): number {
     return Math.min(this.client.leaseEnd, this.client.proofEnd);
+  }
+
+  /** How long no fault has held it up. A silent attempt to connect does so until it times out, but justifies no abort. */
+  get undisturbedMs(): number {
+    return Math.min(this.party.undisturbedMs, this.party.now - this.#strikes.silentAttemptAt - this.#attemptMs);
   }
 
   /** No message is struck from here on, and connections that were are given up. */
@@ -322,7 +332,7 @@ export class RecipeWorld {
 
   /** Whether a fault hinders a living program, or has just done so: its client may still be in the pause of a retry. */
   get isRecovering(): boolean {
-    const recovers = (actor: Actor) => !isDead(actor) && actor.party.undisturbedMs < WAIT_SLACK_MS;
+    const recovers = (actor: Actor) => !isDead(actor) && actor.undisturbedMs < WAIT_SLACK_MS;
     return this.#hasFaults && this.actors.some(recovers);
   }
 

@@ -3,7 +3,7 @@
  * Times are those of the client's clock.
  */
 import type { Clock, Connection, ConnectionHandler, HostAddress, Transport } from 'zookeeper-client-ts';
-import { SpecialXid } from 'zookeeper-protocol-ts';
+import { OpCode, SpecialXid } from 'zookeeper-protocol-ts';
 
 const LENGTH_BYTES = 4;
 
@@ -20,6 +20,8 @@ export class AnswerTap implements Transport {
   readonly #transport: Transport;
   /** The number of the connection that carries a session. */
   #serving: number | undefined;
+  /** The number of the latest connection on which the client has asked to close a session. */
+  #closing: number | undefined;
 
   constructor(clock: Clock, transport: Transport) {
     this.#clock = clock;
@@ -29,6 +31,11 @@ export class AnswerTap implements Transport {
   /** Whether a server has accepted the session on a connection whose end the client has not seen. */
   get isConnected(): boolean {
     return this.#serving !== undefined;
+  }
+
+  /** Whether the client has no connection for its calls: it awaits a handshake, or first closes its former session. */
+  get isConnecting(): boolean {
+    return !this.isConnected || this.#closing === this.#serving;
   }
 
   connect(address: HostAddress, handler: ConnectionHandler): Connection {
@@ -67,9 +74,10 @@ export class AnswerTap implements Transport {
       ...connection,
       write: (bytes) => {
         const sentAt = this.#clock.now();
-        requests.add(bytes, (frame, isFirst) =>
-          unanswered.push({ xid: isFirst ? undefined : frame.readInt32BE(0), sentAt }),
-        );
+        requests.add(bytes, (frame, isFirst) => {
+          unanswered.push({ xid: isFirst ? undefined : frame.readInt32BE(0), sentAt });
+          if (!isFirst && frame.readInt32BE(4) === OpCode.closeSession) this.#closing = number;
+        });
         connection.write(bytes);
       },
       close: () => {
