@@ -12,6 +12,7 @@ import { CallChecker } from '../../support/simulator/checkers/calls.ts';
 import { DurabilityChecker } from '../../support/simulator/checkers/durability.ts';
 import { ExpiryChecker } from '../../support/simulator/checkers/expiry.ts';
 import { HistoryChecker } from '../../support/simulator/checkers/history.ts';
+import { waitsForLaggard } from '../../support/simulator/checkers/membership.ts';
 import { HistoryModel } from '../../support/simulator/checkers/model.ts';
 import { type ObservedServer, SimulatedEnsemble } from '../../support/simulator/ensemble.ts';
 import { EnsembleMarks } from '../../support/simulator/ensemble-marks.ts';
@@ -142,7 +143,7 @@ class EnsembleLife {
     const story = drawStory(this.#random, process.env.SIM_STORY);
     this.#story = story;
     const voters = this.#pick(profile.changesMembers ? [1, 2, 3, 3, 3, 5] : [3, 3, 3, 5]);
-    this.#seen = new EnsembleMarks(voters);
+    this.#seen = new EnsembleMarks(voters, (name, line) => waitsForLaggard(this.#ensemble.running, name, line));
     this.#seen.mark(`story: ${story.name}`);
     this.#history = new HistoryChecker(story.lastZxid);
     const mark = (name: string) => this.#seen.mark(name);

@@ -69,6 +69,7 @@ interface Sync {
 export class EnsembleMarks {
   readonly counts = new Map<string, number>();
   readonly #voters: number;
+  readonly #mayStayOut: (server: string, line: string) => boolean;
   readonly #wire = new QuorumWire();
   /** The last vote of each server. */
   readonly #votes = new Map<string, SeenNotification>();
@@ -85,8 +86,10 @@ export class EnsembleMarks {
   /** The zxids that were proposed together with the next one. */
   readonly #withinBatch = new Set<Zxid>();
 
-  constructor(voters: number) {
+  /** @param mayStayOut whether a reconfig explains this line of a member */
+  constructor(voters: number, mayStayOut: (server: string, line: string) => boolean) {
     this.#voters = voters;
+    this.#mayStayOut = mayStayOut;
   }
 
   onRole(server: string, role: Role | undefined): void {
@@ -133,6 +136,7 @@ export class EnsembleMarks {
   }
 
   #onLog(server: string, line: string): void {
+    if (this.#mayStayOut(server, line)) return this.mark('change: a member stays out beside one that lags');
     // These members have one history. A member that mends its tree would hide the fault that broke it.
     if (/has another history|stays out|is ignored, because/.test(line)) throw new Error(`${server}: ${line}`);
     for (const [mark, pattern] of LOGGED) if (pattern.test(line)) this.mark(mark);

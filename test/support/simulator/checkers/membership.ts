@@ -87,6 +87,17 @@ export class MembershipChecker implements Onlooker {
   }
 }
 
+/**
+ * Whether a member logs that it stays out because of a server that has missed its reconfig. That server looks like one that
+ * was rolled back, until it notices that its leader is gone. LIVENESS requires that the member then serves.
+ */
+export function waitsForLaggard(servers: readonly ObservedServer[], name: string, line: string): boolean {
+  const id = /^this server stays out: .* of server (\d+)\. If a reconfig has just taken place, wait/.exec(line)?.[1];
+  if (id === undefined) return false;
+  const [member, rival] = [name, `s${id}`].map((wanted) => servers.find((server) => server.name === wanted));
+  return member !== undefined && rival !== undefined && changeOf(rival) < changeOf(member);
+}
+
 /** The zxid of the last change that a server has activated; 0 for none. */
 export function changeOf(server: ObservedServer): bigint {
   const version = server.view().ensemble?.ensemble.version ?? 0n;

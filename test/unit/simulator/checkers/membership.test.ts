@@ -1,7 +1,7 @@
 /** The checker must fail on what it is there for. */
 import { expect, it } from 'vitest';
 import { ensembleOf, proposal, zxid } from '../../../../server/src/zab/zab.fixture.ts';
-import { MembershipChecker } from '../../../support/simulator/checkers/membership.ts';
+import { MembershipChecker, waitsForLaggard } from '../../../support/simulator/checkers/membership.ts';
 import type { ObservedServer } from '../../../support/simulator/ensemble.ts';
 
 /** The checker reads only these fields. */
@@ -23,4 +23,16 @@ it('lets a replaced leader finish an old proposal, but no new one', () => {
   checker.onAppended(old, proposal(1, 2));
   checker.onDelivered(old, proposal(1, 1));
   expect(() => checker.onDelivered(old, proposal(1, 2))).toThrow('LIST-2: two ensembles');
+});
+
+it('lets a member stay out only beside a server that has missed its reconfig', () => {
+  const withList = (name: string, version: bigint) =>
+    ({ name, view: () => ({ ensemble: { ensemble: { version } } }) }) as unknown as ObservedServer;
+  const servers = [withList('s1', zxid(1, 4)), withList('s2', zxid(1, 9)), withList('s3', zxid(1, 9))];
+  const line = (id: number, rest = '. If a reconfig has just taken place, wait: it may only lag behind.') =>
+    `this server stays out: another ensemble runs at s${id}:3888, the address of server ${id}${rest}`;
+  expect(waitsForLaggard(servers, 's3', line(1))).toBe(true);
+  expect(waitsForLaggard(servers, 's3', line(2))).toBe(false);
+  expect(waitsForLaggard(servers, 's1', line(2))).toBe(false);
+  expect(waitsForLaggard(servers, 's3', line(1, ', and has a quorum.'))).toBe(false);
 });
