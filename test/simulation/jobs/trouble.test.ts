@@ -222,6 +222,26 @@ describe('crashes', { tags: ['long'] }, () => {
     expect(starts).toBe(1);
   });
 
+  it('hold up no other queue once the worker of a waiting suspect has closed', async () => {
+    const { run, jobs, others } = await withJobs();
+    await run.performElsewhere(() => others.add('suspect'));
+    await serve(run, (client) => newJobs(client).jobs.work(() => die(run, client)), 2);
+    const started: string[] = [];
+    const handler = ({ data }: Job<string>) => started.push(data) && forever();
+    const { jobs: beside } = newJobs(run.client, {}, '/beside');
+    beside.work(handler, { concurrency: 2 });
+    await run.perform(() => beside.add('neighbour'));
+    await run.runFor(100);
+    const stop = jobs.work(handler);
+    await run.runFor(100);
+    await run.perform(() => beside.add('next'));
+    await run.runFor(100);
+    expect(started).toEqual(['neighbour']);
+    await run.perform(() => stop());
+    await run.runFor(100);
+    expect(started).toEqual(['neighbour', 'next']);
+  });
+
   it('do not fail a suspect whose work is done, and whose ending is not stored yet', async () => {
     const { run, others, info } = await withJobs();
     await run.performElsewhere(() => others.addBulk(['suspect', 'next'].map((id) => ({ data: id, id, key: 'k' }))));

@@ -33,6 +33,17 @@ describe('a rate', () => {
     expect(runs.length).toBe(starts);
   });
 
+  it('is not booked for room that the claims under way will take', async () => {
+    const { run, serve, addEach, runs } = await withLimits({ rate: { max: 200, perMs: 1_000 } });
+    await addEach(numbers(30), 'hold');
+    // The worker then books twice, and its last claims of the first booking are still unanswered at the second.
+    run.world.network.shape('s1', 'c1', { delayMs: [20, 20] });
+    await serve({ concurrency: 12 });
+    await run.runFor(2_000);
+    const booked = await run.performElsewhere(() => run.other.checkExists(`${EXTRAS}/rate`));
+    expect([runs.length, booked?.version]).toEqual([12, 12]);
+  });
+
   it('holds from the moment at which it is lowered', async () => {
     const { run, serve, addEach, others, runs } = await withLimits({ rate: { max: 10, perMs: 1_000 } });
     await serve({ concurrency: 5 });
