@@ -3,11 +3,11 @@ import assert from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sharedNow } from '../jobs-systems.ts';
 import { MeasuredEnsemble, type Member } from '../measured-ensemble.ts';
+import type { Make } from '../servers.ts';
 import type { Act, DayEvent, Server } from './events.ts';
 import { countHarm, type Harm, tellStory } from './harm.ts';
 import type { Instance } from './instance-process.ts';
 import type { Entry } from './journal.ts';
-import type { Options } from './options.ts';
 import { RedisServer } from './redis-server.ts';
 import { forkAll, type Remote } from './remote.ts';
 import { INSTANCES, LONG_RUNS } from './service.ts';
@@ -33,6 +33,12 @@ interface Plan {
   readonly target: Server;
   readonly act: Act;
   readonly rejoining?: Member | undefined;
+}
+
+interface Options {
+  readonly make: Make;
+  /** How long it keeps counting after the service has recovered. */
+  readonly tailMs: number;
 }
 
 type Instances = readonly Remote<Instance>[];
