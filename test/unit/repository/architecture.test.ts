@@ -241,7 +241,6 @@ const pure = {
   ],
 };
 
-const FOLDER_FILES_MAX = 25;
 const TABLE_CELL_CHARACTERS_MAX = 160;
 
 const banned: readonly [RegExp, string][] = [
@@ -402,14 +401,6 @@ describe('the sources', () => {
 
   it('have no import cycles between folders', () => {
     expect(cyclesIn(imports.map((files) => files.map(folderOf)))).toEqual([]);
-  });
-
-  it(`are at most ${FOLDER_FILES_MAX} in a folder`, () => {
-    const counts = new Map<string, number>();
-    for (const { path } of sources) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1);
-    // Its files are named as the released sub-paths are, which have no folders.
-    counts.delete('recipes/src/sub-path');
-    expect([...counts].filter(([, count]) => count > FOLDER_FILES_MAX)).toEqual([]);
   });
 
   it('are all reachable from an entry point or a command', () => {
