@@ -5,7 +5,7 @@
  * - J-KEY: no claim is made beyond the concurrency of its key. A job that has started under a higher limit keeps that.
  * - J-ORDER: the jobs of a key first start in the order in which they joined its line.
  * - J-SEATS: the seats list exactly the jobs that name them, and a job is parked only while the seats are taken. Only
- *   a tenant's job may step aside, and it starts anew in its line.
+ *   a tenant's job may be detached, and it starts anew in its line.
  */
 import type { RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import { type Claim, EXTENSION, type QueueTree, type Step, type StoredJob } from './queue-tree.fixture.ts';
@@ -55,7 +55,7 @@ export class LimitChecker {
     for (const job of unfinished) {
       const { ticket, key } = job;
       if (after.limits.perKey?.ordered === false) this.#ofTenants.add(ticket.serial);
-      if (this.#tree.isAside(job)) {
+      if (this.#tree.isDetached(job)) {
         for (const known of [this.#joinedAt, this.#startedUnder]) known.delete(ticket.serial);
         continue;
       }
@@ -94,12 +94,12 @@ export class LimitChecker {
     const tree = this.#tree;
     const seatsOf = (key: string) => tree.seatsOf(key);
     const listed = run.childrenOf(`${EXTENSION}/seats`).flatMap((key) => seatsOf(key).map((id) => `${key}/${id}`));
-    const mayBeAside = (job: StoredJob) =>
+    const mayBeDetached = (job: StoredJob) =>
       this.#ofTenants.has(job.ticket.serial) &&
       !job.end &&
       !after.claims.some(({ ticket }) => ticket.id === job.ticket.id);
     const named = [...after.jobs.values()]
-      .filter((job) => !(mayBeAside(job) && tree.isAside(job)))
+      .filter((job) => !(mayBeDetached(job) && tree.isDetached(job)))
       .flatMap(({ seat, ticket }) => (seat ? `${seat}/${ticket.id}` : []));
     if (String(listed.sort()) !== String(named.sort()))
       run.violation(`J-SEATS: the seats list [${listed}], and the records name [${named}]`);

@@ -95,7 +95,7 @@ export class QueueTree {
   }
 
   /** Whether the job has neither a seat nor a place in the line of its key. */
-  isAside({ seat, ticket }: StoredJob): boolean {
+  isDetached({ seat, ticket }: StoredJob): boolean {
     return seat !== undefined && !this.seatsOf(seat).includes(ticket.id);
   }
 

@@ -12,7 +12,7 @@ export function checkTenants(run: RecipeWorld, tree: QueueTree): void {
   /** The tickets of the jobs that hold something, and should not. */
   let holding = new Set<string>();
   const holds = (job: StoredJob) =>
-    job.key !== undefined && job.ticket.isDelayed && !tree.isAside(job) && tree.shelfOf(job) === 'delayed';
+    job.key !== undefined && job.ticket.isDelayed && !tree.isDetached(job) && tree.shelfOf(job) === 'delayed';
   tree.afterEachStep(({ before, after, started, written }) => {
     const hasTenants = after.limits.perKey?.ordered === false;
     if (hasTenants) for (const { name } of started) claims.add(name);
@@ -22,13 +22,13 @@ export function checkTenants(run: RecipeWorld, tree: QueueTree): void {
       const claim = before.claims.find(({ ticket }) => ticket.serial === job.ticket.serial);
       if (claim && claims.has(claim.name) && holds(job))
         run.violation(`J-TENANT: ${job.value} pauses, and holds ${job.key}`);
-      if (tree.isAside(job)) run.mark(claim ? 'stepped aside after a run' : 'stepped aside for its delay');
+      if (tree.isDetached(job)) run.mark(claim ? 'detached after a run' : 'detached for its delay');
       if (earlier.ticket.key === undefined && job.ticket.key !== undefined)
         run.mark(hasTenants ? 'rejoined its line' : 'rejoined an ordered line');
     }
     const known = holding;
     holding = new Set(hasTenants ? tree.unfinished.filter(holds).map(({ ticket }) => ticket.name) : []);
     for (const name of holding)
-      if (!known.has(name)) run.awaits(`J-TENANT: ${name} steps aside`, () => holding.has(name));
+      if (!known.has(name)) run.awaits(`J-TENANT: ${name} is detached`, () => holding.has(name));
   });
 }

@@ -9,7 +9,7 @@ const SEEDS = 40;
 
 it('tenants keep their limits, and no due job waits beside a free place', seeded(SEEDS), async () => {
   const covers = [
-    ...['stepped aside after a run', 'stepped aside for its delay', 'all due jobs passed a reminder'],
+    ...['detached after a run', 'detached for its delay', 'all due jobs passed a reminder'],
     ...['rejoined its line', 'rejoined an ordered line', 'all seats of a key taken', 'back from parking'],
     ...['a whole burst of the queue', 'a whole burst of a key', 'removeAll waiting', 'removeAll delayed'],
     ...['resumed after a failure', 'resumed in its first attempt'],
