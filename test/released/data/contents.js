@@ -5,6 +5,8 @@ import { join } from 'node:path';
 
 /** Who may read everything. */
 export const SUPER = 'super:secret';
+/** The user whom the ACLs name. */
+export const ALICE = 'alice:secret';
 export const hashOf = (user) => createHash('sha1').update(user).digest('base64');
 export const SUPER_DIGEST = `super:${hashOf(SUPER)}`;
 

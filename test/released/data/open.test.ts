@@ -12,20 +12,23 @@ import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { ZooKeeper } from 'zookeeper-client-ts';
+import { connect as connectFramework, ZooKeeper } from 'zookeeper-client-ts';
 import { operations, toSessionId } from 'zookeeper-protocol-ts';
+import { JobQueue } from 'zookeeper-recipes-ts';
 import { parseZooCfg, ZooKeeperServer } from 'zookeeper-server-ts';
 import { EnsembleOfProcesses, ours, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
+import { startProgram } from '../../support/process/program.fixture.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';
-import { readEnsembleId, readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
+import { ALICE, readEnsembleId, readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
 
 const fixtures = fileURLToPath(new URL('../fixtures', import.meta.url));
 const zksnapshot = join(inject('project'), 'node_modules/zookeeper-server-ts/bin/zksnapshot.js');
 
 async function connect(connectString, options = {}) {
   const client = new ZooKeeper({ connectString, sessionTimeoutMs: SESSION_MS, ...options });
-  await client.addAuth('digest', SUPER);
+  // A shared folder has no super user.
+  await client.addAuth('digest', connectString.startsWith('file:') ? ALICE : SUPER);
   return client;
 }
 
@@ -35,7 +38,7 @@ async function znodesOf(connectString) {
   return await readZnodes(client);
 }
 
-/** Goes on with each session, and ends it: its ephemerals are there, and go with it. */
+/** Goes on with each of these sessions, and ends it: its ephemerals are there, and go with it. */
 async function endSessions(connectString, { sessions, znodes }) {
   for (const { id, password } of sessions) {
     const session = { id: toSessionId(BigInt(id)), password: Buffer.from(password, 'hex') };
@@ -46,8 +49,10 @@ async function endSessions(connectString, { sessions, znodes }) {
     expect(client.sessionId).toBe(session.id);
     await client.close();
   }
-  const left = Object.values(await znodesOf(connectString)).filter(({ ephemeralOwner }) => ephemeralOwner !== '0');
-  expect(left).toEqual([]);
+  const ownersIn = (tree) => Object.values(tree).flatMap(({ ephemeralOwner: id }) => (id === '0' ? [] : id));
+  // Only a shared folder has another session: that of its killed host.
+  const others = ownersIn(znodes).filter((owner) => !sessions.some(({ id }) => id === owner));
+  expect(ownersIn(await znodesOf(connectString))).toEqual(others);
 }
 
 /** The logs or the snapshots of a folder, oldest first. */
@@ -165,6 +170,32 @@ describe(`data of ${commit}`, () => {
     const epoch = readFileSync(join(folder, 'member/data/version-2/acceptedEpoch'), 'utf8');
     expect(stat.czxid >> 32n).toBeGreaterThan(BigInt(epoch));
     await endSessions(ensemble.member(3).connectString, { sessions, znodes });
+  });
+
+  it('`embedded` goes on with a shared folder, with its sessions and its jobs', async ({ skip }) => {
+    skip(contents.embedded === undefined, 'this release had no `embedded`');
+    const { znodes, jobs } = contents.embedded;
+    const shared = join(folder, 'embedded');
+    // These say since when a session is away, by the clock of another machine.
+    for (const name of readdirSync(join(shared, 'run')))
+      if (name.startsWith('absent-')) rmSync(join(shared, 'run', name));
+    const code = `
+      import { connect } from 'curator-ts';
+      import { embedded } from 'curator-ts/embedded';
+      await connect(embedded(process.argv[1]));
+      console.log('hosts');`;
+    const host = startProgram(process.execPath, ['--input-type=module', '--eval', code, shared], {
+      cwd: inject('project'),
+    });
+    await host.prints('hosts');
+
+    const connectString = `file:${shared}`;
+    expect(await znodesOf(connectString)).toEqual(znodes);
+    await endSessions(connectString, contents.embedded);
+    await using client = await connectFramework(connectString);
+    await using queue = new JobQueue(client, '/jobs');
+    queue.work(({ data }) => data);
+    expect(await Promise.all(jobs.map((id) => queue.result(id)))).toEqual(['first', 'second']);
   });
 
   it('a server goes on with the members that `reconfig` stored in its folder', async ({ skip }) => {

@@ -5,12 +5,13 @@
  * - `member/`: server 1 of an ensemble, after crashes of each member. Its log has a folder of its own. It has the ensemble's id.
  * - `reconfigured/`: a single voter without a zoo.cfg, to which `reconfig` has added an observer. Its folder has the member lists.
  * - `recovered/`: a server alone, with a life before `zkserver recover` and one after it. Its new zxids have 19 digits.
+ * - `embedded/`: a shared folder with a job queue. Its first host has ended in order, and the second was killed. It lacks the sockets.
  *
  * `../keep.js` runs it beside the packages of the commit that it keeps.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -18,7 +19,16 @@ import { dirname, join } from 'node:path';
 import { CreateMode, ZooKeeper } from 'zookeeper-client-ts';
 import { connectRequest, JuteWriter, OPEN_ACL, OpCode, operations } from 'zookeeper-protocol-ts';
 import { parseZooCfg, ZooKeeperServer } from 'zookeeper-server-ts';
-import { hashOf, readEnsembleId, readSnapshotText, readZnodes, SESSION_MS, SUPER, SUPER_DIGEST } from './contents.js';
+import {
+  ALICE,
+  hashOf,
+  readEnsembleId,
+  readSnapshotText,
+  readZnodes,
+  SESSION_MS,
+  SUPER,
+  SUPER_DIGEST,
+} from './contents.js';
 
 /** The longest that the protocol has: 34 years. */
 const TTL_MS_MAX = 0xff_ffff_ffff;
@@ -49,36 +59,41 @@ async function freePorts(count) {
 
 const running = new Set();
 
-/** Starts `zkserver`. @returns what ends it */
-function startServer(folder, settings) {
-  mkdirSync(folder, { recursive: true });
-  const zooCfg = join(folder, 'zoo.cfg');
-  writeFileSync(zooCfg, `${[...SETTINGS, ...settings].join('\n')}\n`);
-  const command = commandOf('zookeeper-server-ts', 'zkserver');
-  const child = spawn(process.execPath, [command, 'start-foreground', zooCfg], {
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
+/** Starts Node. @returns the process, and what ends it */
+function startNode(words, stdout = 'ignore') {
+  const child = spawn(process.execPath, words, { stdio: ['ignore', stdout, 'inherit'] });
   running.add(child);
-  return async (signal) => {
+  const end = async (signal) => {
     running.delete(child);
     const exited = once(child, 'exit');
     child.kill(signal);
     await exited;
   };
+  return { child, end };
+}
+
+/** Starts `zkserver`. @returns what ends it */
+function startServer(folder, settings) {
+  mkdirSync(folder, { recursive: true });
+  const zooCfg = join(folder, 'zoo.cfg');
+  writeFileSync(zooCfg, `${[...SETTINGS, ...settings].join('\n')}\n`);
+  return startNode([commandOf('zookeeper-server-ts', 'zkserver'), 'start-foreground', zooCfg]).end;
 }
 
 /** @returns a client that may do everything, when it is served */
 async function connect(connectString) {
   const client = new ZooKeeper({ connectString, sessionTimeoutMs: SESSION_MS });
   while (!(await client.exists('/').catch(() => undefined))) await new Promise((resolve) => setTimeout(resolve, 100));
-  await client.addAuth('digest', SUPER);
+  // A shared folder has no super user.
+  await client.addAuth('digest', connectString.startsWith('file:') ? ALICE : SUPER);
   return client;
 }
 
 /** Our client sends empty data instead of none. Others don't. */
 async function createWithoutData(connectString, path) {
-  const [, port] = /:(\d+)/.exec(connectString);
-  const socket = createConnection(port, '127.0.0.1');
+  const socket = connectString.startsWith('file:')
+    ? createConnection(join(connectString.slice('file:'.length), 'run/server'))
+    : createConnection(/:(\d+)/.exec(connectString)[1], '127.0.0.1');
   const ask = async (write) => {
     const writer = new JuteWriter();
     const frame = writer.startFrame();
@@ -130,7 +145,7 @@ async function writeEverything(connectString, path) {
   }
 
   const acl = [
-    { perms: 31, id: { scheme: 'digest', id: `alice:${hashOf('alice:secret')}` } },
+    { perms: 31, id: { scheme: 'digest', id: `alice:${hashOf(ALICE)}` } },
     { perms: 5, id: { scheme: 'ip', id: '127.0.0.0/8' } },
     { perms: 1, id: { scheme: 'world', id: 'anyone' } },
   ];
@@ -274,6 +289,33 @@ async function writeRecovered() {
   return { sessions, znodes };
 }
 
+/** It hosts the folder, and adds a job whose id and data are its second argument. */
+const HOST = `
+  import { closeOnSignals, connect, JobQueue } from 'curator-ts';
+  import { embedded } from 'curator-ts/embedded';
+  const [folder, id] = process.argv.slice(1);
+  const client = await connect(embedded(folder));
+  closeOnSignals(client);
+  await new JobQueue(client, '/jobs', { partitions: 1 }).add(id, { id });
+  console.log('ready');`;
+
+async function writeEmbedded() {
+  const folder = join(scratch, 'embedded');
+  const connectString = `file:${folder}`;
+  const jobs = ['first', 'second'];
+  const sessions = [];
+  let znodes;
+  for (const [life, id] of jobs.entries()) {
+    const { child, end } = startNode(['--input-type=module', '--eval', HOST, folder, id], 'pipe');
+    await once(child.stdout, 'data');
+    sessions.push(await writeEverything(connectString, `/life ${life + 1}`));
+    znodes = await listOf(connectString);
+    await end(life === 0 ? 'SIGTERM' : 'SIGKILL');
+  }
+  cpSync(folder, join(target, 'embedded'), { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
+  return { sessions, znodes, jobs };
+}
+
 try {
   mkdirSync(target, { recursive: true });
   const contents = {
@@ -281,6 +323,7 @@ try {
     member: await writeMember(),
     reconfigured: await writeReconfigured(),
     recovered: await writeRecovered(),
+    embedded: await writeEmbedded(),
   };
   writeFileSync(join(target, 'contents.json'), `${JSON.stringify(contents, null, 2)}\n`);
 } finally {

@@ -228,6 +228,14 @@ const DRIVERS = {
   },
   'examples/peer/main.ts': 'it is a tool of the tests',
 
+  'manual/shared.mts': async ({ start }) => {
+    const first = start();
+    await first.prints('leads, with token');
+    const second = start();
+    await first.stop('SIGKILL');
+    await second.prints('leads, with token');
+    expect([await second.stop('SIGTERM'), second.stderr]).toEqual(['SIGTERM', '']);
+  },
   'manual/znodes.mts': prints('apples 9', 'pears 5', 'plums 8'),
   'manual/locks.mts': (stage) =>
     stage.code.includes('while (')
@@ -442,8 +450,8 @@ it.concurrent.for(Object.entries(programsOf(project)))('%s works', async ([name,
   await using client = await connect(server.connectString, { retry: new RetryForever(50) });
   const port = await freePort();
   const place = { CONNECT: server.connectString, ZOOKEEPER: server.connectString, HOST: '127.0.0.1', PORT: `${port}` };
-  // These examples start a server of their own, unless they are given one. Some wait for a short session to end.
-  if (code.includes('with yours')) place.CONNECT = undefined;
+  // These programs start a server of their own, unless they are given one. Some wait for a short session to end.
+  if (code.includes('with yours') || name === 'manual/shared.mts') place.CONNECT = undefined;
   const env = { ...place, HOLD_MS: '200', PERIOD_MS: '200', CRON: '* * * * * *', CURATOR_SEED: '1' };
   const file = join(project, name.replace('/', '/dist/').replace(/ts$/, 'js'));
   // Several programs keep their data in `./data`.

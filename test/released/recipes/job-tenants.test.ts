@@ -210,3 +210,32 @@ describeSince('adaec5b', 'tenants and bursts', () => {
     expect(await added.result()).toBe('second');
   });
 });
+
+/** Uses up the burst of the queue and of the key `k`, and then lowers both rates. */
+async function lowerRates(version) {
+  const limitsOf = (max) => {
+    const rate = { max, perMs: HOUR_MS, burst: 2 };
+    return { rate, perKey: { rate } };
+  };
+  const queue = open(version);
+  await queue.configure(limitsOf(2));
+  const stop = queue.work(({ id }) => id);
+  for (const id of ['first', 'second']) await (await queue.add(id, { id, key: 'k' })).result();
+  await stop();
+  await queue.configure(limitsOf(1));
+}
+
+describeSince('7aa7512f', 'a lowered rate', () => {
+  writesWhatItWrote(lowerRates, withoutTimes);
+
+  inBothOrders('it hands out no new burst', async (one, other) => {
+    await lowerRates(one);
+    await using queue = open(other);
+    queue.work(({ id }) => id);
+    const job = await queue.add('third');
+    await sleep(500);
+    expect(await queue.getJob(job.id)).toMatchObject({ state: 'waiting' });
+    await queue.configure({});
+    await job.result();
+  });
+});

@@ -172,6 +172,30 @@ async function handOver(one, other, start) {
   return [...before, ...after];
 }
 
+describeSince('7aa7512f', 'a message that loops have left at once', () => {
+  const open = ({ DistributedQueue, client, string }) =>
+    new DistributedQueue(client, '/r/queue', { serializer: string, lockPath: '/locks', errorPath: '/errors' });
+
+  async function leave(version) {
+    await using queue = open(version);
+    for await (const _message of queue.consume({ maxAttempts: 1 })) break;
+  }
+
+  writesWhatItWrote(async (version) => {
+    await open(version).put('item');
+    await leave(version);
+  });
+
+  inBothOrders('both count its two free exits', async (one, other) => {
+    await open(one).put('item');
+    const waiting = () => one.client.getChildren('/r/queue');
+    for (const version of [one, other]) await leave(version);
+    expect(await waiting()).toHaveLength(1);
+    await leave(one);
+    await expect.poll(() => one.client.getChildren('/errors')).toHaveLength(1);
+  });
+});
+
 describeRecipe('oncePerPeriod', () => {
   inBothOrders('one instance runs at a time, and no period runs twice', async (one, other) => {
     const ticks = await handOver(one, other, (v, work) =>

@@ -213,4 +213,19 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       queue.getJobs('failed', { where: ({ data }) => data?.id === 1 });
       queue.configure({ rate: { max: 1, perMs: 1, burst: 2 }, perKey: { ordered: false } });`,
   },
+  '7aa7512f': {
+    'connects to a folder, and knows its error': `
+      import { embedded } from 'curator-ts/embedded';
+      zk.connect(embedded('./data'), zk.recommended).catch((error) => error instanceof zk.FolderError && error.message);`,
+    'returns Observables from its callbacks': `
+      import { interval, of } from 'rxjs';
+      recipes.lead(client, '/a', () => interval(1));
+      const queue = new recipes.JobQueue<Job, number>(client, '/b');
+      queue.work(({ data }) => of(data.id));
+      queue.work(async ({ data }) => of(data.id));`,
+    'closes a worker and a consumer by a signal': `
+      const { signal } = new AbortController();
+      new recipes.JobQueue<Job>(client, '/a').work(({ data }) => data.id, { signal });
+      new recipes.DistributedQueue(client, '/b').onMessage(() => 1, { signal });`,
+  },
 };
