@@ -6,7 +6,6 @@ import type { DiskOperation } from '../../../simulator/src/machine/disk.ts';
 import type { LinkOptions } from '../../../simulator/src/machine/link.ts';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import type { SimulatedEnsemble } from './ensemble.ts';
-import type { Story } from './stories.ts';
 import { type Struck, Triggers } from './triggers.ts';
 import type { World } from './world.ts';
 
@@ -24,11 +23,23 @@ const DISK_ERRORS: readonly DiskOperation[] = [
 const DISK_FILES = ['', '', 'log.', 'snapshot', 'unfinished', 'currentEpoch', 'acceptedEpoch', 'txnlog'];
 const YEAR_MS = 365 * 86_400_000;
 
+/** What a story (`stories.ts`) says about its faults. */
+export interface StoryFaults {
+  /** Replaces the fault kinds that the seed would pick. */
+  readonly kinds?: readonly FaultKind[];
+  /** The longest pause between two faults. */
+  readonly everyMs?: number;
+  /** The server that the faults hit. */
+  readonly victim?: string;
+  /** The longest time that a server stays stopped or isolated. */
+  readonly awayMs?: number;
+}
+
 export interface FaultsOptions {
   readonly world: World;
   readonly ensemble: SimulatedEnsemble;
   readonly clients: readonly string[];
-  readonly story: Story;
+  readonly story: StoryFaults;
   /** Kinds that never occur. */
   readonly without?: readonly FaultKind[];
   /** The possible pauses between timed faults; the seed picks one. */

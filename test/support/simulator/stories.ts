@@ -6,18 +6,10 @@ import { type Epoch, makeZxid, toEpoch, type Zxid } from 'zookeeper-protocol-ts'
 import { Database } from '../../../server/src/database.ts';
 import { snapshotOf } from '../../../server/src/storage/snapshot.fixture.ts';
 import type { SeededRandom } from '../../../simulator/src/machine/random.ts';
-import type { FaultKind } from './faults.ts';
+import type { StoryFaults } from './faults.ts';
 
-export interface Story {
+export interface Story extends StoryFaults {
   readonly name: string;
-  /** Replaces the fault kinds that the seed would pick. */
-  readonly kinds?: readonly FaultKind[];
-  /** The longest pause between two faults. */
-  readonly everyMs?: number;
-  /** The server that the faults hit. */
-  readonly victim?: string;
-  /** The longest time that a server stays stopped or isolated. */
-  readonly awayMs?: number;
   readonly snapCount?: number;
   readonly commitLogCount?: number;
   /** The files on every server's disk at its first start. */
