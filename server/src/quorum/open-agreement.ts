@@ -81,7 +81,7 @@ export function openAgreement(options: AgreementOptions): QuorumDriver {
       file: identityFile,
       random: options.random,
       configured: config.ensemble ?? membership.committed,
-      stored: lists.later,
+      stored: lists.found,
       comparesTrees: config.digestEnabled,
     },
   });

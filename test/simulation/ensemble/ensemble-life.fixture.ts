@@ -12,7 +12,7 @@ import { CallChecker } from '../../support/simulator/checkers/calls.ts';
 import { DurabilityChecker } from '../../support/simulator/checkers/durability.ts';
 import { ExpiryChecker } from '../../support/simulator/checkers/expiry.ts';
 import { HistoryChecker } from '../../support/simulator/checkers/history.ts';
-import { waitsForLaggard } from '../../support/simulator/checkers/membership.ts';
+import { needsRestart, waitsForLaggard } from '../../support/simulator/checkers/membership.ts';
 import { HistoryModel } from '../../support/simulator/checkers/model.ts';
 import { type ObservedServer, SimulatedEnsemble } from '../../support/simulator/ensemble.ts';
 import { EnsembleMarks } from '../../support/simulator/ensemble-marks.ts';
@@ -72,6 +72,8 @@ export const STANDARD_CHANGES: LifeProfile = {
 };
 
 const TICK_MS = 200;
+/** An operator follows the advice of a log line. */
+const RESTARTED_AFTER_MS = 500;
 /** A commit gets to everybody, and an event to its client. */
 const RESTED_AFTER_MS = 600;
 /** With a lost packet on either way, or two; with a disk that stalls, and what is read of the leader waiting for it. */
@@ -143,7 +145,7 @@ class EnsembleLife {
     const story = drawStory(this.#random, process.env.SIM_STORY);
     this.#story = story;
     const voters = this.#pick(profile.changesMembers ? [1, 2, 3, 3, 3, 5] : [3, 3, 3, 5]);
-    this.#seen = new EnsembleMarks(voters, (name, line) => waitsForLaggard(this.#ensemble.running, name, line));
+    this.#seen = new EnsembleMarks(voters, (name, line) => this.#mayStayOut(name, line));
     this.#seen.mark(`story: ${story.name}`);
     this.#history = new HistoryChecker(story.lastZxid);
     const mark = (name: string) => this.#seen.mark(name);
@@ -243,6 +245,19 @@ class EnsembleLife {
     if (triggers === undefined) return;
     for (const packet of packets) triggers.onPacket(packet);
     if (observation.kind === 'disk') triggers.onDisk(observation);
+  }
+
+  /** Restarts a member that rightly asks for it, as an operator would. */
+  #mayStayOut(name: string, line: string): boolean {
+    const ensemble = this.#ensemble;
+    if (!needsRestart(ensemble.running, name, line)) return waitsForLaggard(ensemble.running, name, line);
+    const member = ensemble.running.find((server) => server.name === name);
+    this.world.at(this.world.nowMs + RESTARTED_AFTER_MS, () => {
+      if (!ensemble.running.some((server) => server === member)) return;
+      ensemble.kill(name);
+      ensemble.start(name);
+    });
+    return true;
   }
 
   #onStopped(name: string, error: Error): void {

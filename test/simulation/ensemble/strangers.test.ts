@@ -297,6 +297,21 @@ describe('a second server with the number of a member', () => {
     expect(site.whyOut('copy')).toMatch(/none of the configured members.*zkserver recover/);
   });
 
+  it('stays out if its volume is a copy that has served on its own hosts without reconfig', async () => {
+    const site = await new Installation({ settings: AS_IN_THE_CHART }).install();
+    const listed = ['x1', 'x2', 'x3'];
+    for (const name of listed) site.start(name, site.volume(name.replace('x', 's')), { listed, settings: [] });
+    await site.untilServing(listed);
+    await site.write('x1');
+    // After a replay, it takes a snapshot, which shows the copy's own list.
+    site.start('x1', undefined, { listed, settings: [] });
+    await site.ticks(10);
+    for (const name of [...listed, 's1']) site.stop(name);
+    site.start('x1', undefined, { listed });
+    await site.ticks(10);
+    expect(site.whyOut('x1')).toContain('none of the configured members');
+  });
+
   it('gives way to the original, if it has started with the same settings while that was down', async () => {
     const site = await new Installation({ settings: AS_IN_THE_CHART }).install();
     site.stop('s3');

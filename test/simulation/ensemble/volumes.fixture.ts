@@ -38,6 +38,8 @@ export interface StartOptions {
   readonly myid?: number;
   /** The hosts in its settings. Default: {@link Installation.listed}. */
   readonly listed?: readonly string[];
+  /** Default: those of the installation. */
+  readonly settings?: readonly string[];
   readonly program?: ServerProgram | undefined;
   /** Its settings lack the other members. */
   readonly alone?: 'standalone' | 'as an ensemble of one';
@@ -114,7 +116,7 @@ export class Installation {
       ...listed
         .map((host, index) => `server.${index + 1}=${host}:2888:3888;2181`)
         .filter((_, index) => !alone || index + 1 === myid),
-      ...this.#settings,
+      ...(options.settings ?? this.#settings),
     ];
     const create = (ports: ServerOptions) => new (program?.Server ?? RecordingServer)(ports);
     const onFailure = (error: Error) => {

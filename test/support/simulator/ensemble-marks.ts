@@ -136,7 +136,7 @@ export class EnsembleMarks {
   }
 
   #onLog(server: string, line: string): void {
-    if (this.#mayStayOut(server, line)) return this.mark('change: a member stays out beside one that lags');
+    if (this.#mayStayOut(server, line)) return this.mark('change: a member stays out for a while');
     // These members have one history. A member that mends its tree would hide the fault that broke it.
     if (/has another history|stays out|is ignored, because/.test(line)) throw new Error(`${server}: ${line}`);
     for (const [mark, pattern] of LOGGED) if (pattern.test(line)) this.mark(mark);

@@ -23,7 +23,7 @@ export interface AdmissionOptions {
   readonly peer: Pick<QuorumPeer, 'membership' | 'epochs'>;
   /** The list in the settings. A stored one may have replaced it. */
   readonly configured: Ensemble;
-  /** The stored lists that came after it. */
+  /** The lists with which this folder has run. */
   readonly stored: readonly Ensemble[];
   /** A server that binds its listed address knows that the address is its own. */
   readonly listensOnAllAddresses: boolean;
@@ -44,6 +44,8 @@ const GONE_MS = 3 * ROLL_CALL_MS;
 
 const SEE_MANUAL = 'See "One history" in the manual';
 const IF_COPY = 'If its folder is a copy, make a new ensemble of it with "zkserver recover"';
+/** A moved member looks like a copy until a snapshot shows its former list. At a restart, its zoo.cfg names the new one. */
+const IF_MOVED = 'Restart it only if a reconfig has moved it';
 
 interface Target {
   readonly server: ServerId;
@@ -98,7 +100,7 @@ export class Admission {
     if (this.#hasServed) return undefined;
     if (this.#ownAddress === 'taken') return this.#whyTaken;
     if (this.#isElsewhere)
-      return `the stored list has none of the configured members, and puts this server elsewhere. ${IF_COPY}`;
+      return `the stored list has none of the configured members, and puts this server elsewhere. ${IF_COPY}. ${IF_MOVED}`;
     return this.#isVouchedFor ? undefined : this.#whyRivalled;
   }
 

@@ -104,5 +104,5 @@ export class ListStore {
   }
 }
 
-const hasSameLines = (one: Ensemble, other: Ensemble): boolean =>
+export const hasSameLines = (one: Ensemble, other: Ensemble): boolean =>
   one.withVersion(0n).text === other.withVersion(0n).text;

@@ -5,8 +5,8 @@ import { Ensemble } from '../../ensemble.ts';
 import { Membership } from '../../membership.ts';
 import type { Address, Disk, Done, RunLog } from '../../ports.ts';
 import { inOrder, type Step } from '../../storage/steps.ts';
-import { ENSEMBLE_READER, inOneLine, listsIn } from './ensemble-text.ts';
-import { ListStore } from './list-store.ts';
+import { ENSEMBLE_READER, inOneLine, listsIn, parseEnsemble } from './ensemble-text.ts';
+import { hasSameLines, ListStore } from './list-store.ts';
 import { ListedPorts } from './listed-ports.ts';
 
 export interface StoredMembershipOptions {
@@ -42,8 +42,8 @@ export function replaceLists(list: Ensemble | undefined, options: StoreOptions, 
 /** Recovers a server's {@link Membership}, stores its changes one after the other, and logs them. */
 export class StoredMembership {
   readonly membership: Membership;
-  /** The lists that the start found after the configured one. */
-  readonly later: readonly Ensemble[];
+  /** The lists that the start found after the configured one. Without any, that one, if the tree shows it. */
+  readonly found: readonly Ensemble[];
   readonly #self: ServerId;
   readonly #runLog: RunLog;
   readonly #files: ListStore;
@@ -64,7 +64,9 @@ export class StoredMembership {
     const later = reader === undefined ? [] : this.#files.after(configured);
     const ensemble = later.at(-1) ?? configured;
     const formerSelf = ensemble.member(self) ?? this.#files.lastLineOf(self) ?? configured.member(self);
-    this.later = later;
+    const shown = database.configs.flatMap(({ text }) => parseEnsemble(text) ?? []);
+    // A copy that has served without reconfig shows its own list, beside the stored ones of its original.
+    this.found = later.length > 0 ? later : shown.filter((list) => hasSameLines(list, configured));
     this.#committed = ensemble;
     this.#ports = ListedPorts.after(config, later, formerSelf);
     this.#warnIfNoTlsPort(ensemble);

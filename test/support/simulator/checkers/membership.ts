@@ -98,6 +98,15 @@ export function waitsForLaggard(servers: readonly ObservedServer[], name: string
   return member !== undefined && rival !== undefined && changeOf(rival) < changeOf(member);
 }
 
+/**
+ * Whether a member logs that it needs a restart, because a change has moved it and replaced all others. It can't know that its
+ * folder is no copy while its tree has shown no list. LIVENESS requires that it serves after the restart.
+ */
+export function needsRestart(servers: readonly ObservedServer[], name: string, line: string): boolean {
+  if (!/^this server stays out: .* Restart it only if a reconfig has moved it$/.test(line)) return false;
+  return servers.find((server) => server.name === name)?.view().database.configs[0]?.text === '';
+}
+
 /** The zxid of the last change that a server has activated; 0 for none. */
 export function changeOf(server: ObservedServer): bigint {
   const version = server.view().ensemble?.ensemble.version ?? 0n;

@@ -1,7 +1,7 @@
 /** The checker must fail on what it is there for. */
 import { expect, it } from 'vitest';
 import { ensembleOf, proposal, zxid } from '../../../../server/src/zab/zab.fixture.ts';
-import { MembershipChecker, waitsForLaggard } from '../../../support/simulator/checkers/membership.ts';
+import { MembershipChecker, needsRestart, waitsForLaggard } from '../../../support/simulator/checkers/membership.ts';
 import type { ObservedServer } from '../../../support/simulator/ensemble.ts';
 
 /** The checker reads only these fields. */
@@ -35,4 +35,14 @@ it('lets a member stay out only beside a server that has missed its reconfig', (
   expect(waitsForLaggard(servers, 's3', line(2))).toBe(false);
   expect(waitsForLaggard(servers, 's1', line(2))).toBe(false);
   expect(waitsForLaggard(servers, 's3', line(1, ', and has a quorum.'))).toBe(false);
+});
+
+it('lets a member ask for a restart only while its tree has shown no list', () => {
+  const showing = (name: string, text: string) =>
+    ({ name, view: () => ({ database: { configs: [{ text }] } }) }) as unknown as ObservedServer;
+  const servers = [showing('s1', ''), showing('s2', 'server.2=s2:2888:3888')];
+  const line = 'this server stays out: it may be a copy. Restart it only if a reconfig has moved it';
+  expect(needsRestart(servers, 's1', line)).toBe(true);
+  expect(needsRestart(servers, 's2', line)).toBe(false);
+  expect(needsRestart(servers, 's1', 'this server stays out: it may be a copy')).toBe(false);
 });
