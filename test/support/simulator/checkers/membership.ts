@@ -104,7 +104,8 @@ export function waitsForLaggard(servers: readonly ObservedServer[], name: string
  */
 export function needsRestart(servers: readonly ObservedServer[], name: string, line: string): boolean {
   if (!/^this server stays out: .* Restart it only if a reconfig has moved it$/.test(line)) return false;
-  return servers.find((server) => server.name === name)?.view().database.configs[0]?.text === '';
+  const member = servers.find((server) => server.name === name);
+  return member !== undefined && changeOf(member) > 0n && member.view().database.configs[0]?.text === '';
 }
 
 /** The zxid of the last change that a server has activated; 0 for none. */

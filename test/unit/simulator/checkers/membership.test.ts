@@ -37,12 +37,16 @@ it('lets a member stay out only beside a server that has missed its reconfig', (
   expect(waitsForLaggard(servers, 's3', line(1, ', and has a quorum.'))).toBe(false);
 });
 
-it('lets a member ask for a restart only while its tree has shown no list', () => {
-  const showing = (name: string, text: string) =>
-    ({ name, view: () => ({ database: { configs: [{ text }] } }) }) as unknown as ObservedServer;
-  const servers = [showing('s1', ''), showing('s2', 'server.2=s2:2888:3888')];
+it('lets a member ask for a restart only after a change, and while its tree has shown no list', () => {
+  const showing = (name: string, text: string, version = zxid(1, 9)) =>
+    ({
+      name,
+      view: () => ({ database: { configs: [{ text }] }, ensemble: { ensemble: { version } } }),
+    }) as unknown as ObservedServer;
+  const servers = [showing('s1', ''), showing('s2', 'server.2=s2:2888:3888'), showing('s3', '', zxid(1, 0))];
   const line = 'this server stays out: it may be a copy. Restart it only if a reconfig has moved it';
   expect(needsRestart(servers, 's1', line)).toBe(true);
   expect(needsRestart(servers, 's2', line)).toBe(false);
+  expect(needsRestart(servers, 's3', line)).toBe(false);
   expect(needsRestart(servers, 's1', 'this server stays out: it may be a copy')).toBe(false);
 });
