@@ -4,7 +4,10 @@ import type { DataTree } from '../tree/data-tree.ts';
 import type { Principal } from '../tree/permissions.ts';
 import { mayRead } from '../tree/read-access.ts';
 
-/** Limit for the data and names in a multiRead result. Without it, a small request could exhaust memory. */
+/**
+ * Limit for the data and names in a multiRead result. Without it, a small request could exhaust memory and time. Results
+ * beyond the client's limit count too, because they were built.
+ */
 const RESULT_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
@@ -19,13 +22,15 @@ export function multiRead(
   principal: Principal,
   wantedBytesMax = Infinity,
 ): MultiResult[] {
-  let bytes = 0;
+  let builtBytes = 0;
+  let sentBytes = 0;
   return reads.map((operation) => {
     const result = readOne(operation, tree, principal);
     const resultBytes = bytesOf(result);
-    if (bytes + resultBytes > wantedBytesMax) return { type: OpCode.error, err: BEYOND_LIMIT };
-    bytes += resultBytes;
-    if (bytes > RESULT_BYTES_MAX) throw new MarshallingError(`a multiRead of more than ${RESULT_BYTES_MAX} bytes`);
+    builtBytes += resultBytes;
+    if (builtBytes > RESULT_BYTES_MAX) throw new MarshallingError(`a multiRead of more than ${RESULT_BYTES_MAX} bytes`);
+    if (sentBytes + resultBytes > wantedBytesMax) return { type: OpCode.error, err: BEYOND_LIMIT };
+    sentBytes += resultBytes;
     return result;
   });
 }

@@ -1,5 +1,5 @@
 /** What each read answers, to whom, and the watch that it leaves. `exists` has a file of its own. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   type Acl,
   ErrorCode,
@@ -143,6 +143,29 @@ describe('a read', () => {
     expect(read(request, newTree(), new WatchTable<typeof stranger>(), writer)).toBe(ErrorCode.OK);
     const results = operations.multiRead.response.read(new JuteReader(writer.take()));
     expect(results.map((result) => ('err' in result ? result.err : result.type))).toEqual(outcomes);
+  });
+
+  it.each([undefined, 1000, NO_ROOM])('of several at a time is refused above 64 MiB, with the limit %s', (limit) => {
+    const tree = newTree();
+    vi.spyOn(tree, 'data').mockReturnValue(Buffer.alloc(1024 * 1024));
+    const outcomeOf = (count: number) => {
+      const bytes = new JuteWriter();
+      const reads = Array(count).fill({ type: OpCode.getData, request: { path: '/a', watch: false } });
+      (limit === undefined ? operations.multiRead.request : limitedMultiRequest(limit)).write(bytes, reads);
+      const body = new JuteReader(bytes.take());
+      const request = {
+        origin: stranger,
+        sessionId: SESSION,
+        xid: toXid(1),
+        type: OpCode.multiRead,
+        body,
+        arrivedAt: 0,
+      };
+      return read(request, tree, new WatchTable<typeof stranger>(), new JuteWriter());
+    };
+    expect(outcomeOf(1000)).toBe(ErrorCode.MARSHALLING_ERROR);
+    expect(tree.data).toHaveBeenCalledTimes(65);
+    expect(outcomeOf(64)).toBe(ErrorCode.OK);
   });
 
   it('that can not be read itself is answered with the code for that', () => {
