@@ -142,7 +142,7 @@ export interface Disk {
   list(): string[];
   /**
    * Opens a file for reading and writing, and creates it if it is missing.
-   * @param use `read` if the caller only reads and syncs: the file may then be read-only
+   * @param use `read` if the caller only reads and syncs: the file may then be read-only, and need not be created
    * @throws when that is refused
    */
   open(name: string, use?: 'read'): DiskFile;

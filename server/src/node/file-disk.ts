@@ -107,7 +107,7 @@ export class FileDisk implements Disk {
   }
 
   usedBy(name: string): number {
-    return fs.lstatSync(join(this.name, name)).blocks * 512;
+    return (fs.lstatSync(join(this.name, name), { throwIfNoEntry: false })?.blocks ?? 0) * 512;
   }
 
   /** @internal */
@@ -146,10 +146,10 @@ function openFolder(folder: string): number | undefined {
   }
 }
 
-/** Asks for write access first, because Windows needs it to sync. */
+/** Asks for write access first, because Windows needs it to sync. A reader doesn't bring back what a purge has removed. */
 function openDescriptor(path: string, mode: number, use: 'read' | undefined): number {
   try {
-    return fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, mode);
+    return fs.openSync(path, fs.constants.O_RDWR | (use === 'read' ? 0 : fs.constants.O_CREAT), mode);
   } catch (error) {
     if (use === 'read' && /^(EACCES|EPERM|EROFS)$/.test(String(codeOf(error)))) return fs.openSync(path, 'r');
     throw error;

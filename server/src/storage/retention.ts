@@ -1,5 +1,5 @@
-import type { Zxid } from 'zookeeper-protocol-ts';
-import type { Disk, Done } from '../ports.ts';
+import { codeOf, type Zxid } from 'zookeeper-protocol-ts';
+import type { Disk, DiskFile, Done } from '../ports.ts';
 import { logsFrom, logsInOrder } from './log-replay.ts';
 import { compressionOf, SECTION_END, type SnapshotName, snapshotsIn } from './snapshot-format.ts';
 import { inOrder, type Step } from './steps.ts';
@@ -67,28 +67,34 @@ function filesBefore({ logDisk, snapshotDisk }: Disks, from: Zxid): Obsolete {
 export function removeObsolete({ logDisk, snapshotDisk }: Disks, obsolete: Obsolete, done: Done): void {
   const oldestFirst = [...obsolete.snapshots].reverse();
   const steps: Step[] = [
-    ...oldestFirst.map(
-      (name): Step =>
-        (next) =>
-          snapshotDisk.remove(name, next),
-    ),
+    ...oldestFirst.map((name) => removal(snapshotDisk, name)),
     (next) => snapshotDisk.syncDirectory(next),
-    ...obsolete.logs.map(
-      (name): Step =>
-        (next) =>
-          logDisk.remove(name, next),
-    ),
+    ...obsolete.logs.map((name) => removal(logDisk, name)),
     (next) => logDisk.syncDirectory(next),
   ];
   inOrder(steps, done);
 }
+
+/** The server and any number of `zkserver cleanup` may purge at once, so each listed file may be gone at its next use. */
+export const isPurged = (error: unknown): boolean => codeOf(error) === 'ENOENT';
+
+const removal =
+  (disk: Disk, name: string): Step =>
+  (next) =>
+    disk.remove(name, (error) => next(isPurged(error) ? null : error));
 
 /**
  * Apache ZooKeeper's quick check: the file has a minimum size and an end marker. A compressed file needs only its magic
  * bytes.
  */
 function looksWhole(disk: Disk, { name, compression }: SnapshotName): boolean {
-  const file = disk.open(name, 'read');
+  let file: DiskFile;
+  try {
+    file = disk.open(name, 'read');
+  } catch (error) {
+    if (isPurged(error)) return false;
+    throw error;
+  }
   try {
     if (compression !== 'none') return compressionOf(file) === compression;
     return (

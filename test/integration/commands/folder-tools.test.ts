@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { parseZooCfg } from 'zookeeper-server-ts';
+import { FileDisk } from '../../../server/src/node/file-disk.ts';
 import { snapshotsIn } from '../../../server/src/storage/snapshot-format.ts';
 import { MemoryMachine } from '../../support/server/memory-machine.ts';
 import { ConfiguredServer } from '../server/configured-servers.fixture.ts';
@@ -138,6 +139,37 @@ describe('cleanup', () => {
     expect(snapshotsOf(server)).toEqual(before.slice(0, 3));
     before.slice(0, 2).forEach(damage);
     expect(await (await server.start()).names()).toHaveLength(6);
+  });
+
+  it.each([
+    ...[1, 2, 3, 4, 5].map((count) => ['list', count] as const),
+    ...[1, 3, 4].map((count) => ['remove', count] as const),
+  ])('goes on if another purge removes the oldest files during its %s number %i', async (call, count) => {
+    const server = await withSixSnapshots();
+    await server.stop();
+    const before = snapshotsOf(server);
+    const logs = join(server.dataLogDir, 'version-2');
+    const real = FileDisk.prototype[call];
+    using calls = vi.spyOn(FileDisk.prototype, call).mockImplementation(function (...words) {
+      const listed = call === 'list' ? real.call(this) : undefined;
+      if (calls.mock.calls.length === count)
+        for (const path of [...before.slice(-2), join(logs, 'log.1')]) rmSync(path, { force: true });
+      return listed ?? real.apply(this, words);
+    });
+    expect(await zkserver('cleanup', `--configfile=${server.zooCfg}`, '-n', '3')).toMatch(/^0 Removing/);
+    expect(calls.mock.calls.length).toBeGreaterThanOrEqual(count);
+    expect(snapshotsOf(server)).toEqual(before.slice(0, 3));
+    expect(await (await server.start()).names()).toHaveLength(6);
+  });
+
+  it('brings back no snapshot that another purge has removed after the list', async () => {
+    const server = await withSixSnapshots();
+    const disk = new FileDisk(join(server.dataDir, 'version-2'));
+    const [before, listed] = [snapshotsOf(server), disk.list()];
+    for (const path of before.slice(3)) rmSync(path);
+    using _ = vi.spyOn(FileDisk.prototype, 'list').mockReturnValue(listed);
+    expect(await zkserver('cleanup', `--configfile=${server.zooCfg}`, '-n', '3')).toBe('0 ');
+    expect(snapshotsOf(server)).toEqual(before.slice(0, 3));
   });
 
   it('keeps an intact snapshot, and everything if there is none', async () => {

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import type { Zxid } from 'zookeeper-protocol-ts';
 import { completeConfig } from '../../config/config.ts';
 import { logsInOrder } from '../../storage/log-replay.ts';
-import { obsoleteFiles, removeObsolete } from '../../storage/retention.ts';
+import { isPurged, obsoleteFiles, removeObsolete } from '../../storage/retention.ts';
 import { snapshotsIn } from '../../storage/snapshot-format.ts';
 import { readSnapshot } from '../../storage/snapshot-reader.ts';
 import { StorageError } from '../../storage/storage-error.ts';
@@ -124,6 +124,7 @@ function newestIntact(disk: FileDisk): Zxid {
       using file = new OpenedFile(join(disk.name, snapshot.name));
       return readSnapshot(file, snapshot, nodeGzip).zxid;
     } catch (error) {
+      if (isPurged(error)) continue;
       if (!(error instanceof StorageError)) throw error;
       console.error(error.message);
     }
@@ -132,6 +133,8 @@ function newestIntact(disk: FileDisk): Zxid {
 }
 
 function announce(path: string): void {
-  const time = statSync(path).mtime.toLocaleString('en-US', { dateStyle: 'medium', timeStyle: 'medium' });
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (found === undefined) return;
+  const time = found.mtime.toLocaleString('en-US', { dateStyle: 'medium', timeStyle: 'medium' });
   console.log(`Removing file: ${time}\t${path}`);
 }
