@@ -245,7 +245,7 @@ export interface Machine {
   heap?(): { readonly usedBytes: number; readonly limitBytes: number };
   /** The machine's memory, in bytes. */
   memoryBytes?(): number;
-  /** The space of a folder's volume; undefined if it is unknown. */
+  /** The space of a folder's volume; undefined if it is unknown. A running server doesn't ask, because it may block. */
   spaceOf?(folder: string): Space | undefined;
   /** Bytes of the files directly in a folder; 0 for a missing one. */
   folderBytes(folder: string): number;

@@ -36,4 +36,6 @@ export interface ServerOptions {
   readonly marksEachSync?: boolean;
   /** @internal Makes the server watch its folders. If they are gone, it calls this once, in place of `onFailure`. */
   readonly onStranded?: (reason: string) => void;
+  /** @internal Ends that reason, with what works for this kind of server. Default: no advice. */
+  readonly strandedAdvice?: string;
 }

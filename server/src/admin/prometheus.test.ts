@@ -43,17 +43,16 @@ test('top-level znodes become escaped labels, at most 100 of them', () => {
   expect(text.match(/write_per_namespace_sum/g)).toHaveLength(100);
 });
 
-const valuesOf = (view) =>
+const valuesOf = (view, volumes?) =>
   Object.fromEntries(
-    [...prometheusText(view, { withProcess: false }).matchAll(/^(\w+) (.*)$/gm)].map(([, name, value]) => [
+    [...prometheusText(view, { withProcess: false, volumes }).matchAll(/^(\w+) (.*)$/gm)].map(([, name, value]) => [
       name,
       Number(value),
     ]),
   );
 
 test('each folder has the space of its volume, unless that is unknown', () => {
-  const spaceOf = (folder: string) => (folder.startsWith('/log/') ? { totalBytes: 9, freeBytes: 4 } : undefined);
-  const values = valuesOf(viewWith({ machine: { ...MACHINE, spaceOf } }));
+  const values = valuesOf(viewWith(), { dataLogDir: { totalBytes: 9, freeBytes: 4 } });
   expect(values).toMatchObject({ data_log_dir_free_bytes: 4, data_log_dir_volume_bytes: 9 });
   expect(values).not.toHaveProperty('data_dir_free_bytes');
 });

@@ -1,9 +1,17 @@
 import { printable } from 'zookeeper-protocol-ts';
-import type { Machine } from '../ports.ts';
+import type { Machine, Millis, Space } from '../ports.ts';
 import { Decimal } from './decimal.ts';
 import type { SummarySet } from './metrics.ts';
 import { type Metric, metricsOf } from './monitor.ts';
 import type { ServerView } from './server-view.ts';
+
+/** What only the file system knows. An unknown figure has no gauge. */
+export interface VolumeFigures {
+  readonly dataDir?: Space | undefined;
+  readonly dataLogDir?: Space | undefined;
+  /** The time of the newest checked backup. */
+  readonly lastBackupMs?: Millis | undefined;
+}
 
 /**
  * Formats the metrics as Prometheus text. As in Apache ZooKeeper, names have no prefix or suffix, and every number is a
@@ -13,14 +21,18 @@ import type { ServerView } from './server-view.ts';
  *     # TYPE znode_count gauge
  *     znode_count 5.0
  */
-export function prometheusText(view: ServerView, { withProcess }: { readonly withProcess: boolean }): string {
-  const metrics = [...metricsOf(view), ...roomMetrics(view), ...(withProcess ? processMetrics(view.machine) : [])];
+export function prometheusText(
+  view: ServerView,
+  { withProcess, volumes = {} }: { readonly withProcess: boolean; readonly volumes?: VolumeFigures },
+): string {
+  const ofProcess = withProcess ? processMetrics(view.machine) : [];
+  const metrics = [...metricsOf(view), ...roomMetrics(view, volumes), ...ofProcess];
   return [...metrics.map(linesOf), ...Object.entries(view.metrics.summarySets).map(linesOfSet)].join('');
 }
 
 export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
-export function linesOf(metric: Metric): string {
+function linesOf(metric: Metric): string {
   const { name, kind } = metric;
   const head = `# HELP ${name} ${name}\n# TYPE ${name} ${kind}\n`;
   if (metric.kind !== 'summary') return `${head}${name} ${double(metric.value)}\n`;
@@ -53,18 +65,18 @@ const labelValue = (key: string): string =>
 /** What a znode takes in memory beside its name and data. */
 const ZNODE_BYTES = 200;
 
-/** How near the volumes and the memory are to their limits. `mntr` keeps to Apache's names, and lacks these. */
-function roomMetrics({ config, machine, database: { tree } }: ServerView): Metric[] {
+/** How near the volumes and the memory are to their limits, and the last backup. `mntr` keeps to Apache's names, and lacks these. */
+function roomMetrics({ config, machine, database: { tree } }: ServerView, volumes: VolumeFigures): Metric[] {
   const gauges: Record<string, number> = { tree_memory_bytes: tree.approximateDataSize + tree.nodeCount * ZNODE_BYTES };
   const limit = config.memoryBytesMax ?? machine.memoryBytes?.();
   if (limit) gauges.memory_limit_bytes = limit;
-  for (const [name, folder] of Object.entries({ data_dir: config.dataDir, data_log_dir: config.dataLogDir })) {
-    // The subfolder may be a volume of its own.
-    const space = machine.spaceOf?.(`${folder}/version-2`);
+  for (const [name, space] of Object.entries({ data_dir: volumes.dataDir, data_log_dir: volumes.dataLogDir })) {
     if (space === undefined) continue;
     gauges[`${name}_free_bytes`] = space.freeBytes;
     gauges[`${name}_volume_bytes`] = space.totalBytes;
   }
+  if (volumes.lastBackupMs !== undefined)
+    gauges.last_backup_timestamp_seconds = Math.floor(volumes.lastBackupMs / 1000);
   return Object.entries(gauges).map(([name, value]) => ({ kind: 'gauge', name, value }));
 }
 

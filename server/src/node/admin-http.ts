@@ -9,6 +9,7 @@ import type { ServerView } from '../admin/server-view.ts';
 import { type AdminServerConfig, isAnyAddress, type PrometheusConfig } from '../config/config.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Address, RunLog } from '../ports.ts';
+import type { VolumeReader } from './health/volume-reader.ts';
 import { uncontained } from './http/containment.ts';
 import { endAsFailed } from './http/failed-request.ts';
 import * as realTimers from './time/real-timers.ts';
@@ -68,18 +69,22 @@ export async function startAdminServer(
 
 /** Serves the metrics until it is closed. @throws AdminServerError */
 export async function startPrometheus(
-  config: PrometheusConfig & Logging & { readonly moreMetrics?: (view: ServerView) => string },
+  config: PrometheusConfig &
+    Logging & { readonly volumes: VolumeReader; readonly moreMetrics: (view: ServerView) => string },
   view: () => ServerView,
   https?: HttpsGate,
 ): Promise<HttpEndpoint> {
-  const route = ({ pathname }: URL): Answer | undefined => {
-    if (pathname === READY_PATH) return readiness(view());
-    if (pathname !== '/metrics') return undefined;
+  const metrics = async (): Promise<Answer> => {
+    const volumes = await config.volumes.read();
     const shown = view();
     return {
       contentType: PROMETHEUS_CONTENT_TYPE,
-      body: prometheusText(shown, config) + (config.moreMetrics?.(shown) ?? ''),
+      body: prometheusText(shown, { withProcess: config.withProcess, volumes }) + config.moreMetrics(shown),
     };
+  };
+  const route: Route = ({ pathname }) => {
+    if (pathname === READY_PATH) return readiness(view());
+    return pathname === '/metrics' ? metrics() : undefined;
   };
   try {
     return await HttpEndpoint.listen({ ...config, idleTimeoutMs: PROMETHEUS_IDLE_MS }, route, https);
@@ -115,7 +120,7 @@ interface Answer {
 }
 
 /** Returns the response for a URL, or undefined for 404. */
-type Route = (url: URL) => Answer | undefined;
+type Route = (url: URL) => Answer | Promise<Answer> | undefined;
 
 /** Sees each request before the route. Returns true if it answers the request itself. */
 export type Intercept = (request: IncomingMessage, response: ServerResponse) => boolean;
@@ -150,22 +155,22 @@ export class HttpEndpoint {
     const failures = runLog && new RateLimitedLog(runLog);
     const report = (what: string, thrown: unknown): void =>
       failures?.refused('http', `${what} failed: ${failureText(thrown)}`, realTimers.monotonicMs());
-    const serve = (request: IncomingMessage, response: ServerResponse): void => {
+    const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
       if (admitted?.has(request.socket) === false) return void request.socket.destroy();
       if ('encrypted' in request.socket)
         response.setHeader('Strict-Transport-Security', 'max-age=86400; includeSubDomains');
       if (idleTimeoutMs > 0) setDeadline(request, idleTimeoutMs);
       if (intercept?.(request, response)) return;
-      respond(request, response, route);
+      await respond(request, response, route);
     };
     server.on('request', (request, response) => {
-      try {
-        // A handler may have served this connection before, and a restore starts a new core from here.
-        uncontained(() => serve(request, response));
-      } catch (thrown) {
-        report(`the request for ${request.url?.split('?')[0]}`, thrown);
-        endAsFailed(response, 'the request');
-      }
+      // A handler may have served this connection before, and a restore starts a new core from here.
+      uncontained(() =>
+        serve(request, response).catch((thrown) => {
+          report(`the request for ${request.url?.split('?')[0]}`, thrown);
+          endAsFailed(response, 'the request');
+        }),
+      );
     });
     server.maxConnections = CONNECTIONS_MAX;
     return new Promise((resolve, reject) => {
@@ -223,7 +228,7 @@ function putBehind(gate: HttpsGate, server: HttpServer): WeakSet<Socket> {
   return admitted;
 }
 
-function respond(request: IncomingMessage, response: ServerResponse, route: Route): void {
+async function respond(request: IncomingMessage, response: ServerResponse, route: Route): Promise<void> {
   // Discard the body. An unread body would block the connection's next request.
   request.resume();
   if (request.method !== 'GET' && request.method !== 'HEAD') {
@@ -231,7 +236,7 @@ function respond(request: IncomingMessage, response: ServerResponse, route: Rout
   }
   const url = URL.canParse(request.url ?? '', 'http://admin') ? new URL(request.url ?? '', 'http://admin') : undefined;
   if (url === undefined) return end(response, 400, { contentType: 'text/plain', body: 'not a URL\n' });
-  const answer = route(url);
+  const answer = await route(url);
   if (answer === undefined) return end(response, 404, { contentType: 'text/plain', body: 'nothing is here\n' });
   end(response, answer.status ?? 200, answer);
 }

@@ -72,11 +72,11 @@ export class BackupHttp {
       identities && audit?.write({ client: { identities, remoteHost: address }, operation: command, result });
     try {
       this.#requireEnabled(command, request, response);
-      core.server.checkFolders();
       const view = core.server.view();
       const caller = { address, authorization: request.headers.authorization, subject: subjects.get(request.socket) };
       identities = identify(caller, view.config, systemHash);
       authorize(identities, view);
+      core.server.checkFolders();
       if (command === 'snapshot') await this.#snapshot(query, response, () => record('success'));
       else await this.#restore(request, response, () => record('success'));
     } catch (cause) {

@@ -130,11 +130,12 @@ export class FileDisk implements Disk {
   }
 }
 
-/** Some file systems in user space report no size. @throws Error with a system code */
-export function spaceOf(folder: string): Space | undefined {
-  const { blocks, bavail, bsize } = fs.statfsSync(folder);
-  return blocks === 0 ? undefined : { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
-}
+/** @throws Error with a system code */
+export const spaceOf = (folder: string): Space | undefined => toSpace(fs.statfsSync(folder));
+
+/** Some file systems in user space report no size. */
+export const toSpace = ({ blocks, bavail, bsize }: fs.StatsFs): Space | undefined =>
+  blocks === 0 ? undefined : { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
 
 /** @returns undefined if that is refused, and on Windows, where nobody could delete an open folder */
 function openFolder(folder: string): number | undefined {

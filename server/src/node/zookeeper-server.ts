@@ -7,6 +7,7 @@ import { emptyPasswordWarnings } from '../config/empty-passwords.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Address, RunLog } from '../ports.ts';
 import { openPortsWarning } from '../quorum/open-ports-warning.ts';
+import { IN_THE_MANUAL } from '../storage/health/folder-watch.ts';
 import type { TlsPolicy } from '../tls/admission.ts';
 import { TlsGate } from '../tls/tls-gate.ts';
 import {
@@ -20,7 +21,7 @@ import {
 import { BackupHttp } from './backup-http.ts';
 import { DataFolders } from './data-folders.ts';
 import { nodeGzip } from './gzip.ts';
-import { backupMetric } from './health/backup-note.ts';
+import { VolumeReader } from './health/volume-reader.ts';
 import type { HttpHandler } from './http/http-handler.ts';
 import { isLoopback } from './http/relay.ts';
 import { HttpHandlers } from './http-handlers.ts';
@@ -41,7 +42,19 @@ export type ZooKeeperServerOptions = Omit<ServerConfigOptions, 'clientPort'> &
     readonly runLog?: RunLog;
     /** More pages on the AdminServer's port. They have no effect without `admin`. Default: none. */
     readonly httpHandlers?: readonly HttpHandler[] | undefined;
+    /** @internal */
+    readonly [RESCUER]?: Rescuer;
   };
+
+/** @internal The option by which `zkserver` saves the memory of a server whose files are gone. */
+export const RESCUER: unique symbol = Symbol('rescuer');
+
+/** @internal */
+export interface Rescuer {
+  /** Ends the server's message. */
+  readonly advice: string;
+  begin(view: ServerView): void;
+}
 
 /** Where a server listens. */
 export type ServerAddress = Address;
@@ -51,6 +64,12 @@ const textOf = ({ host, port }: Address): string => `${host}:${port}`;
 const openAdminWarning = ({ port }: Address): string =>
   `the AdminServer's port ${port} is open to other machines, without a login: it shows settings, sessions and paths. ` +
   'Set admin.serverAddress=127.0.0.1 or admin.enableServer=false to close it';
+
+/** A program's server writes no file by itself, and its settings can't change while it runs. */
+const adviceInProgram = ({ admin }: ServerConfig): string =>
+  admin?.snapshotEnabled
+    ? `Its memory may have the only copy of the data: before you close it, save that with the AdminServer's command "snapshot". ${IN_THE_MANUAL}`
+    : `If its files were only moved, put them back, and start a new server. ${IN_THE_MANUAL}`;
 
 const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: () => undefined };
 
@@ -68,7 +87,7 @@ export class ZooKeeperServer implements AsyncDisposable {
   readonly address: ServerAddress;
   /**
    * Resolves when the server has stopped by itself, with the reason: its disk failed, or an invariant is broken. A server
-   * whose folder was deleted doesn't stop. It serves no more, logs why, and keeps its memory for a backup.
+   * whose folder was deleted doesn't stop. From its next write on it serves no more, logs why, and keeps its memory for a backup.
    */
   readonly failed: Promise<Error>;
   #admin: HttpEndpoint | undefined;
@@ -109,7 +128,7 @@ export class ZooKeeperServer implements AsyncDisposable {
       names: new Set([...SERVER_OPTIONS, 'httpHandlers']),
       start: ZooKeeperServer.start,
     });
-    const { runLog: givenLog = SILENT, httpHandlers = [], ...options } = given;
+    const { runLog: givenLog = SILENT, httpHandlers = [], [RESCUER]: rescuer, ...options } = given;
     const runLog = withoutFailures(givenLog);
     const config = completeConfig({ ...options, clientPort: options.clientPort ?? 2181 });
     let reportFailure: (error: Error) => void = () => undefined;
@@ -124,7 +143,7 @@ export class ZooKeeperServer implements AsyncDisposable {
       dialMsMax: config.cnxTimeoutMs,
       tls,
     });
-    const core = new RunningCore({
+    const core: RunningCore = new RunningCore({
       config,
       network,
       folders,
@@ -138,8 +157,12 @@ export class ZooKeeperServer implements AsyncDisposable {
         void folders.close();
         reportFailure(error);
       },
+      strandedAdvice: rescuer?.advice ?? adviceInProgram(config),
       // `failed` stays pending, because a program that exits at it would lose the only copy.
-      onStranded: (reason) => givenLog === SILENT && process.emitWarning(`ZooKeeperServer: ${reason}`),
+      onStranded: (reason) => {
+        if (givenLog === SILENT) process.emitWarning(`ZooKeeperServer: ${reason}`);
+        rescuer?.begin(core.server.view());
+      },
     });
     let address: Address;
     try {
@@ -168,7 +191,8 @@ export class ZooKeeperServer implements AsyncDisposable {
     return started;
   }
 
-  async #startEndpoints({ admin, ensemble, prometheus }: ServerConfig, runLog: RunLog): Promise<void> {
+  async #startEndpoints(config: ServerConfig, runLog: RunLog): Promise<void> {
+    const { admin, ensemble, prometheus } = config;
     const view = () => this.#core.server.view();
     if (admin !== undefined) {
       try {
@@ -201,9 +225,8 @@ export class ZooKeeperServer implements AsyncDisposable {
       const { tls: options, securePort } = prometheus;
       const demandedBy = 'metricsProvider.ssl.need.client.auth';
       const https = options && this.#httpsGate('prometheus', { options, allowsPlainText: false, demandedBy }, runLog);
-      const moreMetrics = ({ connections, config }: ServerView) =>
-        certificateMetrics(this.#tls, connections) + backupMetric(config.dataDir);
-      const endpoint = { ...prometheus, runLog, moreMetrics };
+      const moreMetrics = ({ connections }: ServerView) => certificateMetrics(this.#tls, connections);
+      const endpoint = { ...prometheus, runLog, moreMetrics, volumes: new VolumeReader(config) };
       this.#prometheus = await startPrometheus(endpoint, view, securePort === undefined ? https : undefined);
       runLog.info(`metrics for Prometheus on ${textOf(this.#prometheus.address)}/metrics`);
       if (securePort === undefined) return;
@@ -237,6 +260,11 @@ export class ZooKeeperServer implements AsyncDisposable {
   /** Checks the key stores and trust stores for changes now. A store that does not load is logged, and the old one stays. */
   reloadCertificates(): Promise<void> {
     return this.#tls.refresh();
+  }
+
+  /** @internal An idle server doesn't notice by itself that its files are gone. */
+  checkFolders(): void {
+    this.#core.server.checkFolders();
   }
 
   /** The AdminServer's address, if it is running. */

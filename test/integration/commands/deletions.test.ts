@@ -2,8 +2,8 @@
 /** Every message and command that advises or causes a deletion of a server's data, followed to the letter beside a healthy majority. */
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { dirname, join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { toFile } from '../../../package/files.js';
 import { Database } from '../../../server/src/database.ts';
 import { HOW_TO_REJOIN } from '../../../server/src/identity.ts';
@@ -11,6 +11,7 @@ import { adviceFor } from '../../../server/src/node/zkserver/full-volume.ts';
 import { ConfiguredServer } from '../server/configured-servers.fixture.ts';
 import { loseData, zkserver } from './folder-tools.fixture.ts';
 import { protection } from './protection.fixture.ts';
+import { ServerProcess } from './server-process.fixture.ts';
 
 const AUTHORIZED = { headers: { authorization: 'digest super:test', connection: 'close' } };
 const SETTINGS = [
@@ -191,13 +192,14 @@ const DELETIONS: readonly Deletion[] = [
     },
   },
   {
+    // The tests with default settings, below, follow what `zkserver` says then.
     name: 'the folders of a running member are emptied',
-    sources: ['storage/health/folder-watch.ts'],
+    sources: ['node/zkserver/rescue.ts'],
     async follow({ hurt, others }) {
       await (await hurt.start()).connect();
       emptyFolders(hurt);
-      await untilLogged(hurt, 'save that with "zkserver backup"');
       for (const server of others) await server.connect();
+      await untilLogged(hurt, 'save that with the AdminServer');
     },
   },
   ...[[], ['--accept-loss'], ['--token-floor', '0']].map((flags) => ({
@@ -342,6 +344,76 @@ it.each(DELETIONS.map((each) => [each.name, each] as const))(
     for (const server of all) expect(await server.names()).toEqual(WRITTEN);
   },
 );
+
+describe('with default settings, no confirmed write is lost when dataDir is deleted', () => {
+  /** Clients of all servers write, until those of `hurt` are refused. @returns the names that were confirmed */
+  async function deleteUnderLoad(all: ServerProcess[], hurt: ServerProcess[]): Promise<string[]> {
+    await Promise.all(all.map((server) => server.start()));
+    const clients = await Promise.all(all.map((server) => server.connect()));
+    const confirmed: string[] = [];
+    let isOver = false;
+    const writers = clients.map(async (client, at) => {
+      for (let n = 0; !isOver; n++) confirmed.push((await client.create(`/${at}-${n}`)).path.slice(1));
+    });
+    const ended = Promise.allSettled(writers);
+    await expect.poll(() => confirmed.length).toBeGreaterThan(150);
+    // In one step, so that the test knows which folder gets the file.
+    for (const { dataDir } of hurt) fs.renameSync(dataDir, `${dataDir}-deleted`);
+    for (const { dataDir } of hurt) fs.rmSync(`${dataDir}-deleted`, { recursive: true });
+    await Promise.all(hurt.map((server) => server.rescued()));
+    isOver = true;
+    await ended;
+    return confirmed;
+  }
+
+  async function stopAsTold(server: ServerProcess) {
+    const rescued = await server.rescued();
+    expect(rescued.message).toContain(`Stop this server (process ${server.pid})`);
+    expect(await server.stop()).toBe(0);
+    const [, id, myid] = /Otherwise write (\d+) into (.*?myid)\./.exec(rescued.message) ?? [];
+    if (id !== undefined) {
+      fs.mkdirSync(dirname(myid));
+      fs.writeFileSync(myid, id);
+    }
+    return { server, ...rescued };
+  }
+
+  const expectAll = async (all: ServerProcess[], confirmed: string[]) => {
+    for (const server of all) expect(await server.names()).toEqual(expect.arrayContaining(confirmed));
+  };
+
+  it('on one server', async () => {
+    const server = await ServerProcess.alone();
+    const confirmed = await deleteUnderLoad([server], [server]);
+    await server.runAsTold((await stopAsTold(server)).message);
+    await expectAll([await server.start()], confirmed);
+  });
+
+  it('on all of three', async () => {
+    const all = await ServerProcess.three();
+    const confirmed = await deleteUnderLoad(all, all);
+    const stopped = await Promise.all(all.map(stopAsTold));
+    const [newest, second, third] = stopped.sort((one, other) => Number(other.zxid - one.zxid));
+    expect(newest.message).toContain("If they don't, stop them all. Then, unless one of them has a higher zxid, run");
+    expect(await newest.server.runAsTold(newest.message)).toMatch(
+      /Start this member and only one other voter. When this member leads, start the rest/,
+    );
+    for (const { server } of [newest, second]) await server.start();
+    await expect.poll(() => newest.server.ask('srvr')).toContain('Mode: leader');
+    await third.server.start();
+    await expectAll(all, confirmed);
+  });
+
+  it.each([1, 3])('on member %i of three', async (id) => {
+    const all = await ServerProcess.three();
+    const confirmed = await deleteUnderLoad(all, [all[id - 1]]);
+    const { server, message } = await stopAsTold(all[id - 1]);
+    expect(message).toContain('If the other members serve, empty its data folders except for myid, and start it.');
+    for (const other of all) if (other !== server) await other.connect();
+    await server.start();
+    await expectAll(all, confirmed);
+  });
+});
 
 it('zkserver recover takes members with different ids for no quorum', async () => {
   const { hurt, others } = await prepare([]);

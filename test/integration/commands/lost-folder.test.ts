@@ -18,7 +18,7 @@ const BACKUPS = [
   ...['admin.snapshot.enabled=true', 'admin.restore.enabled=true', 'admin.rateLimiterIntervalInMS=0'],
   'DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=',
 ];
-/** No check by the clock comes during a test. */
+/** The log file itself is checked once a tick, so only its name and its folder are during a test. */
 const SLOW_TICK = 'tickTime=600000';
 
 const logsOf = ({ dataLogDir }: ConfiguredServer) =>
@@ -28,7 +28,13 @@ const logsOf = ({ dataLogDir }: ConfiguredServer) =>
     .map((name) => join(dataLogDir, 'version-2', name));
 const remove = (path: string) => fs.rmSync(path, { recursive: true });
 const readiness = async ({ adminUrl }: ConfiguredServer) => (await fetch(`${adminUrl}/ready`)).text();
-const untilStranded = (server: ConfiguredServer) => expect.poll(() => readiness(server)).toContain(GONE);
+
+/** A server notices at its next write, and a new session is one. */
+async function untilStranded(server: ConfiguredServer): Promise<void> {
+  const client = new ZooKeeper({ connectString: server.running.connectString });
+  await expect.poll(() => readiness(server)).toContain(GONE);
+  client.abandon();
+}
 
 /** What a mount of a disk with a copy does. */
 function replaceWithCopy({ dataLogDir }: ConfiguredServer): void {
@@ -51,11 +57,6 @@ function replaceLog(server: ConfiguredServer): void {
   fs.copyFileSync(log, `${log}.copy`);
   fs.renameSync(`${log}.copy`, log);
 }
-const ALL_WAYS = {
-  ...OF_THE_LOG,
-  'the log is replaced by a copy': replaceLog,
-  'only dataDir is deleted': ({ dataDir }) => remove(dataDir),
-};
 
 async function withBackups(server: ConfiguredServer): Promise<ConfiguredServer> {
   fs.appendFileSync(server.zooCfg, [...BACKUPS, `admin.serverPort=${await freePorts(1)}`, ''].join('\n'));
@@ -110,13 +111,21 @@ describe.skipIf(process.platform === 'win32')('a server alone (Windows moves no 
     });
   });
 
-  it.each(Object.entries(ALL_WAYS))('notices without a write that %s', async (_, lose) => {
-    const { server } = await serveAlone('tickTime=50');
-    lose(server);
-    await untilStranded(server);
+  it('notices at its next log that a separate dataDir is deleted', async () => {
+    const { server, client } = await serveAlone('txnLogSizeLimitInKb=1');
+    remove(server.dataDir);
+    await client.create('/large', { data: Buffer.alloc(2000) });
+    await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
     expect(server.lines.filter((line) => line.includes(GONE))).toHaveLength(1);
     await recoverFromMemory(server);
-    expect(await (await server.start()).names()).toEqual(['before']);
+    expect(await (await server.start()).names()).toEqual(['before', 'large']);
+  });
+
+  it('does not confirm its first write after a pause, if the log is replaced by a copy', async () => {
+    const { server, client } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
+    replaceLog(server);
+    await sleep(100);
+    await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
   });
 
   it('notices a replaced log although its disk is never idle, and keeps all that it has confirmed', async () => {
@@ -134,7 +143,6 @@ describe.skipIf(process.platform === 'win32')('a server alone (Windows moves no 
   it('notices a copy in place of its folder before it has opened a log', async () => {
     const { server } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
     await server.start();
-    await sleep(100);
     replaceWithCopy(server);
     await untilStranded(server);
   });
@@ -253,14 +261,15 @@ describe('a server in a program', () => {
     return { server, client, folder, dataDir };
   }
 
-  it.each([0, 150])('closes without an error %d ms after its folder is deleted, and warns once', async (ms) => {
+  it('closes without an error after its folder is deleted, warns once, and writes no file', async () => {
     using warnings = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const { server, client, dataDir } = await embed();
-    remove(dataDir);
-    await sleep(ms);
+    remove(join(dataDir, 'version-2'));
+    const left = fs.readdirSync(dataDir).filter((name) => fs.statSync(join(dataDir, name)).isFile());
     await client.close();
     await server.close();
-    expect(warnings.mock.calls).toEqual([[expect.stringContaining(GONE)]]);
+    expect(warnings.mock.calls).toEqual([[expect.stringMatching(`${GONE}.* put them back, and start a new server`)]]);
+    expect(fs.readdirSync(dataDir)).toEqual(left);
   });
 
   it('tells its clients that their sessions have ended, so that none waits to close', async () => {

@@ -281,7 +281,9 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       await backUp(host);
       await writes.write('only-in-memory');
       await on(host, `sudo mount -t tmpfs none ${HOME}/data`);
-      await expect.poll(() => on(host, 'curl -s 127.0.0.1:8080/ready')).toContain('hidden by a mount');
+      const zkcli = `npx zkcli -server ${host}:2281 -client-configuration ensemble/operator/client.properties`;
+      await expect(machines.type(`${zkcli} -timeout 4000 create /ledger/refused`)).rejects.toThrow();
+      expect(await on(host, 'curl -s 127.0.0.1:8080/ready')).toContain('hidden by a mount');
 
       await on(host, `sudo mount -t tmpfs -o nr_inodes=1 none ${HOME}/backups`);
       await expect(install(host)).rejects.toThrow("its memory can't be saved, so nothing is changed");

@@ -170,6 +170,7 @@ const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
     const server = await start(['tickTime=100']);
     expect(await metric(server, 'unrecoverable_error_count')).toBe(0);
     rmSync(join(folder, '1'), { recursive: true });
+    await expect(RawConnection.withSession(server.address.port)).rejects.toThrow('closed');
     await expect.poll(() => ready(server)).toContain('See "The data folder is gone" in the manual');
     expect(await metric(server, 'unrecoverable_error_count')).toBe(1);
   },

@@ -1,7 +1,8 @@
 /** How the server learns of its backups: another process checks them, and the time must outlast a restart. */
-import { closeSync, existsSync, fchmodSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, fchmodSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { linesOf } from '../../admin/prometheus.ts';
+import { codeOf } from 'zookeeper-protocol-ts';
 import type { Millis } from '../../ports.ts';
 
 /** Has one line: the time of the newest checked backup, as in 2026-03-02T04:00:00.000Z. */
@@ -28,18 +29,11 @@ export function noteAttempt(dataDir: string): void {
   if (!existsSync(backupNoteIn(dataDir))) noteBackup(dataDir, 0);
 }
 
-/** As Prometheus text. A server on which `zkserver backup` has never run has no such gauge. */
-export function backupMetric(dataDir: string): string {
-  const note = backupNoteIn(dataDir);
-  if (!existsSync(note)) return '';
-  return linesOf({ kind: 'gauge', name: 'last_backup_timestamp_seconds', value: Math.floor(timeIn(note) / 1000) });
-}
-
-/** A note that can't be read proves no backup. */
-function timeIn(note: string): Millis {
+/** 0 for a note that can't be read, which proves no backup. Undefined if `zkserver backup` has never run here. */
+export async function lastBackupIn(dataDir: string): Promise<Millis | undefined> {
   try {
-    return Date.parse(readFileSync(note, 'utf8').trim()) || 0;
-  } catch {
-    return 0;
+    return Date.parse((await readFile(backupNoteIn(dataDir), 'utf8')).trim()) || 0;
+  } catch (error) {
+    return /^(ENOENT|ENOTDIR)$/.test(String(codeOf(error))) ? undefined : 0;
   }
 }

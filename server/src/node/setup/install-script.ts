@@ -100,7 +100,9 @@ fi
 # The memory of a server whose files are gone may have the only copy. The trial has the settings to ask for it.
 in_trial() { as_user env -C "$trial" zkserver "$@" zoo.cfg 2>&1; }
 is_stranded() { in_trial status | grep -qF '${STRANDED}'; }
-if runs && { [ ! -e $home/data/myid ] || is_stranded; }; then
+# An idle server has not noticed yet.
+lacks_files() { [ ! -e $home/data/myid ] || [ ! -e $home/data/version-2 ]; }
+if runs && { lacks_files || is_stranded; }; then
   install -d -m 755 $home
   install -d -m 700 -o $user -g $user $home/backups
   if said=$(in_trial backup --to $home/backups --keep 1000 --login backup.login); then

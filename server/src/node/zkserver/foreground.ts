@@ -15,7 +15,7 @@ import { versionFolder } from '../data-folders.ts';
 import type { HttpHandler } from '../http/http-handler.ts';
 import { isLoopback } from '../http/relay.ts';
 import { servedHandlers } from '../http-handlers.ts';
-import { ZooKeeperServer } from '../zookeeper-server.ts';
+import { RESCUER, ZooKeeperServer } from '../zookeeper-server.ts';
 import type { StartReport } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
 import { adviceFor, freeVolume, hasFullVolume, snapshotAway } from './full-volume.ts';
@@ -23,6 +23,7 @@ import { dieWithParent, heapArgumentsFor, runAgainWith } from './larger-heap.ts'
 import { followLimit, memoryPlanOf } from './memory.ts';
 import { keepMyid } from './myid-file.ts';
 import { forgetPorts, notePorts } from './port-file.ts';
+import { Rescue } from './rescue.ts';
 import { runLogOfEnvironment } from './run-log-settings.ts';
 import { answerSigns } from './signs.ts';
 import { tuneV8 } from './v8-tuning.ts';
@@ -44,10 +45,11 @@ export async function startForeground(source: ConfigSource, httpHandlers?: reado
   for (const warning of zooCfg.warnings) runLog.warn(warning);
   const sized = followLimit(zooCfg, memory, runLog);
   const interruption = interrupted();
+  const rescue = new Rescue(source, runLog);
   let server: ZooKeeperServer | undefined;
   const start = async (): Promise<ZooKeeperServer> => {
     if (snapshotAway(config) ?? (config.purgeIntervalMs > 0 && hasFullVolume(config))) await freeVolume(config, runLog);
-    return ZooKeeperServer.start({ ...sized, runLog, httpHandlers });
+    return ZooKeeperServer.start({ ...sized, runLog, httpHandlers, [RESCUER]: rescue });
   };
   try {
     for (const warning of answerSigns(config)) runLog.warn(warning);
@@ -76,6 +78,8 @@ export async function startForeground(source: ConfigSource, httpHandlers?: reado
   const advice = failure && adviceFor(failure, config);
   if (advice !== undefined) runLog.error(advice);
   forgetPorts(config);
+  server.checkFolders();
+  await rescue.finish();
   try {
     await server.close();
   } catch (error) {

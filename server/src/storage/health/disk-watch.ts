@@ -46,10 +46,6 @@ export class DiskWatch {
     return isOld ? Math.min(ms, formerMs) : ms;
   }
 
-  get isBusy(): boolean {
-    return this.#running.length > 0;
-  }
-
   /** Names the operation that has lasted for `syncLimit` ticks, if there is one. */
   get whyHung(): string | undefined {
     const [oldest] = this.#running;

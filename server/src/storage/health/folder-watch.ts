@@ -5,48 +5,46 @@ export interface FolderWatchOptions {
   readonly logDisk: Disk;
   readonly snapshotDisk: Disk;
   readonly openLog: () => OpenLog | undefined;
-  readonly everyMs: Millis;
+  /** The least time between two looks at the log file itself, because on Linux each slows the file's next sync. */
+  readonly fileEveryMs: Millis;
 }
 
 /**
  * Notices that a server's files were deleted, moved, or hidden by a mount. The system goes on accepting writes to an open
  * file then, but the next start won't find them. Its checks return the path of what is gone.
+ *
+ * A check blocks the event loop for as long as a volume hangs. So none runs on a timer: a disk is asked only when the
+ * server uses it anyway.
  */
 export class FolderWatch {
   readonly #options: FolderWatchOptions;
   /** Final: a log that is closed afterwards can't be asked again. */
   #whatIsGone: string | undefined;
-  #checkAt: Millis = 0;
-  #isCheckDue = false;
+  #fileDueAt: Millis = 0;
 
   constructor(options: FolderWatchOptions) {
     this.#options = options;
   }
 
-  nextDeadline(): Millis {
-    return this.#checkAt;
-  }
-
-  /** @param isDiskBusy the check then waits for the next sync, because a network file system that hangs would block it */
-  wake(now: Millis, isDiskBusy: boolean): string | undefined {
-    if (now < this.#checkAt) return undefined;
-    this.#checkAt = now + this.#options.everyMs;
-    this.#isCheckDue = true;
-    return isDiskBusy ? undefined : this.checkAll();
-  }
-
-  /** Leaves a log that is replaced under its own name to {@link checkAll}: on Linux, a look at a file slows its next sync. */
-  afterSync(): string | undefined {
-    const { logDisk, openLog } = this.#options;
-    return this.#isCheckDue || logDisk.isGone?.(openLog()?.name) ? this.checkAll() : undefined;
+  /** Asks only the log's disk, which has just answered. */
+  afterSync(now: Millis): string | undefined {
+    const { logDisk, openLog, fileEveryMs } = this.#options;
+    if (now < this.#fileDueAt && !logDisk.isGone?.(openLog()?.name)) return undefined;
+    this.#fileDueAt = now + fileEveryMs;
+    return this.#checkLog();
   }
 
   checkAll(): string | undefined {
-    const { logDisk, snapshotDisk, openLog } = this.#options;
+    const { snapshotDisk } = this.#options;
+    if (this.#checkLog() === undefined && snapshotDisk.isGone?.()) this.#whatIsGone = snapshotDisk.name;
+    return this.#whatIsGone;
+  }
+
+  #checkLog(): string | undefined {
+    const { logDisk, openLog } = this.#options;
     const log = openLog();
-    this.#isCheckDue = false;
-    this.#whatIsGone ??= [logDisk, snapshotDisk].find((disk) => disk.isGone?.())?.name;
-    if (log?.file.isGone?.()) this.#whatIsGone ??= `${logDisk.name}/${log.name}`;
+    if (logDisk.isGone?.()) this.#whatIsGone ??= logDisk.name;
+    else if (log?.file.isGone?.()) this.#whatIsGone ??= `${logDisk.name}/${log.name}`;
     return this.#whatIsGone;
   }
 }
@@ -54,7 +52,8 @@ export class FolderWatch {
 /** Written copies of `install.sh` look for these words, so they must stay. */
 export const STRANDED = 'This server confirms no more writes';
 
+export const IN_THE_MANUAL = 'See "The data folder is gone" in the manual';
+
 /** For the log, `/ready` and `srvr`. */
-export const whyStranded = (path: string): string =>
-  `${path} was deleted, moved, or hidden by a mount. ${STRANDED}. Its memory may have the only copy of the data: ` +
-  'before you stop it, save that with "zkserver backup". See "The data folder is gone" in the manual';
+export const whyStranded = (path: string, advice?: string): string =>
+  `${path} was deleted, moved, or hidden by a mount. ${STRANDED}${advice === undefined ? '' : `. ${advice}`}`;

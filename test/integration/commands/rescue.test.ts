@@ -1,0 +1,131 @@
+// @module-tag long
+/** The file in which `zkserver` saves its memory when its files are gone. `deletions.test.ts` follows it with an ensemble. */
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, it } from 'vitest';
+import { ServerProcess } from './server-process.fixture.ts';
+
+const remove = (path: string) => fs.rmSync(path, { recursive: true });
+const rescuesOf = ({ folder }: ServerProcess) =>
+  fs
+    .readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.includes('rescue'))
+    .map((name) => join(folder, name));
+
+async function serve(prepare: (server: ServerProcess) => void = () => undefined) {
+  const server = await ServerProcess.alone();
+  prepare(server);
+  const client = await (await server.start()).connect();
+  await client.create('/before');
+  const strand = async (path: string) => {
+    remove(path);
+    await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
+  };
+  return { server, client, strand };
+}
+
+async function expectRecovery(server: ServerProcess): Promise<void> {
+  expect(await server.stop()).toBe(0);
+  const { file, message } = await server.rescued();
+  expect(rescuesOf(server)).toEqual([file]);
+  await server.runAsTold(message);
+  expect(await (await server.start()).names()).toEqual(['before']);
+}
+
+it.each([
+  ['dataDir', 'data/version-2', 'data'],
+  ['the folder for temporary files if dataDir is gone', 'data', 'tmp'],
+])('the server writes one private file into %s', async (_, lost, place) => {
+  const { server, strand } = await serve((each) => (each.preload = 'process.umask(0)'));
+  await strand(join(server.folder, lost));
+  const { file } = await server.rescued();
+  expect([dirname(file), fs.statSync(file).mode & 0o777]).toEqual([join(server.folder, place), 0o600]);
+  expect(await server.ask('srvr')).toContain(`a file zkserver-rescue-* in dataDir, or else in ${server.temporary}.`);
+  await expectRecovery(server);
+});
+
+it('a later start neither takes the file for a snapshot nor removes it', async () => {
+  const { server, strand } = await serve();
+  await strand(join(server.dataDir, 'version-2'));
+  const { message } = await server.rescued();
+  await server.stop('SIGKILL');
+  expect(await (await server.start()).names()).toEqual([]);
+  await server.stop();
+  await server.runAsTold(message);
+  expect(await (await server.start()).names()).toEqual(['before']);
+});
+
+it('the file has a tree of many slices', async () => {
+  const { server, client, strand } = await serve();
+  const values = Array.from({ length: 20 }, (_, n) => Buffer.alloc(50_000, n));
+  for (const [n, data] of values.entries()) await client.create(`/before/${n}`, { data });
+  await strand(server.dataDir);
+  await expectRecovery(server);
+  const reader = await server.connect();
+  for (const [n, data] of values.entries()) expect(data.equals((await reader.getData(`/before/${n}`)).data)).toBe(true);
+});
+
+it.each<[string, (server: ServerProcess) => void]>([
+  ['a relative dataDir', ({ zooCfg }) => fs.appendFileSync(zooCfg, 'dataDir=data\n')],
+  ['a log that is still there', ({ zooCfg }) => fs.appendFileSync(zooCfg, 'dataLogDir=log\n')],
+  [
+    'no zoo.cfg',
+    (server) => {
+      remove(server.zooCfg);
+      server.preload = "process.env.ZOO_ADMINSERVER_ENABLED = 'false'";
+      server.words = ['--data-dir', 'data', '--host', '127.0.0.1', '--port', `${server.port}`];
+    },
+  ],
+])(
+  'a server that is stopped before it has noticed saves its memory, and its command works with %s',
+  async (_, prepare) => {
+    const { server } = await serve(prepare);
+    remove(server.dataDir);
+    await expectRecovery(server);
+  },
+);
+
+it('the server writes the file again at its stop, if the deletion has taken that too', async () => {
+  const { server, strand } = await serve();
+  await strand(join(server.dataDir, 'version-2'));
+  await server.rescued();
+  remove(server.dataDir);
+  await expectRecovery(server);
+});
+
+it('a server with its files writes none at its stop', async () => {
+  const { server } = await serve();
+  expect([await server.stop(), rescuesOf(server)]).toEqual([0, []]);
+});
+
+/** While the file `full` exists, a write fails after its first bytes. */
+const FULL_VOLUME = `
+  const fs = require('node:fs'), { writeFile } = fs.promises;
+  fs.promises.writeFile = async (file, data) => {
+    if (!fs.existsSync('full')) return writeFile(file, data);
+    await writeFile(file, 'ZKSN');
+    throw new Error('ENOSPC: no space left on device');
+  };
+  require('node:module').syncBuiltinESMExports();`;
+
+async function strandOnFullVolume() {
+  const { server, strand } = await serve((each) => (each.preload = FULL_VOLUME));
+  fs.writeFileSync(join(server.folder, 'full'), '');
+  await strand(server.dataDir);
+  await expect.poll(() => server.log).toContain(`can't be saved in ${server.temporary}: ENOSPC`);
+  return server;
+}
+
+it('after a failed write the server stays up, and saves its memory when there is room', async () => {
+  const server = await strandOnFullVolume();
+  expect(server.log).toContain('Keep this server running');
+  remove(join(server.folder, 'full'));
+  await server.rescued();
+  await expectRecovery(server);
+});
+
+it('a server that can write nothing stops when it is told to, and leaves no part of a file', async () => {
+  const server = await strandOnFullVolume();
+  expect([await server.stop(), rescuesOf(server)]).toEqual([0, []]);
+  expect(server.log).toContain('The server stops all the same');
+});
