@@ -69,7 +69,7 @@ const openAdminWarning = ({ port }: Address): string =>
 const adviceInProgram = ({ admin }: ServerConfig): string =>
   admin?.snapshotEnabled
     ? `Its memory may have the only copy of the data: before you close it, save that with the AdminServer's command "snapshot". ${IN_THE_MANUAL}`
-    : `If its files were only moved, put them back, and start a new server. ${IN_THE_MANUAL}`;
+    : `If its files were only moved, close it, put them back, and start a new server. ${IN_THE_MANUAL}`;
 
 const SILENT: RunLog = { info: () => undefined, warn: () => undefined, error: () => undefined };
 

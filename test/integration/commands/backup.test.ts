@@ -56,18 +56,20 @@ const secondsOf = (file: string) =>
 
 it('the gauge has the time of the newest checked backup, also after a restart', async () => {
   const { server, first } = await prepare();
-  expect(await gaugeOf(await server.start())).toEqual([secondsOf(first)]);
+  await server.start();
+  await expect.poll(() => gaugeOf(server)).toEqual([secondsOf(first)]);
 });
 
 it('the gauge is missing until a backup is tried, and is 0 until one succeeds', async () => {
   const { server, login, backup } = await prepare();
   fs.rmSync(join(server.dataDir, 'last-backup'));
-  expect(await gaugeOf(server)).toBeUndefined();
+  await expect.poll(() => gaugeOf(server)).toBeUndefined();
   fs.writeFileSync(login, 'super:wrong');
-  expect([(await backup())[0], await gaugeOf(server)]).toEqual(['1', [0]]);
+  expect(await backup()).toMatch(/^1/);
+  await expect.poll(() => gaugeOf(server)).toEqual([0]);
   fs.writeFileSync(login, 'super:test');
   const [, file] = /^0 saved (.*): /.exec(await backup());
-  expect(await gaugeOf(server)).toEqual([secondsOf(file)]);
+  await expect.poll(() => gaugeOf(server)).toEqual([secondsOf(file)]);
 });
 
 it('backup succeeds with a warning if it cannot write its note', async () => {

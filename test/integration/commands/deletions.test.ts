@@ -370,7 +370,7 @@ describe('with default settings, no confirmed write is lost when dataDir is dele
     const rescued = await server.rescued();
     expect(rescued.message).toContain(`Stop this server (process ${server.pid})`);
     expect(await server.stop()).toBe(0);
-    const [, id, myid] = /Otherwise write (\d+) into (.*?myid)\./.exec(rescued.message) ?? [];
+    const [, id, myid] = /Otherwise write (\d+) into (.*?myid), and create its folder/.exec(rescued.message) ?? [];
     if (id !== undefined) {
       fs.mkdirSync(dirname(myid));
       fs.writeFileSync(myid, id);
@@ -394,7 +394,7 @@ describe('with default settings, no confirmed write is lost when dataDir is dele
     const confirmed = await deleteUnderLoad(all, all);
     const stopped = await Promise.all(all.map(stopAsTold));
     const [newest, second, third] = stopped.sort((one, other) => Number(other.zxid - one.zxid));
-    expect(newest.message).toContain("If they don't, stop them all. Then, unless one of them has a higher zxid, run");
+    expect(newest.message).toContain('stop them all, and recover only one: a member with the highest zxid');
     expect(await newest.server.runAsTold(newest.message)).toMatch(
       /Start this member and only one other voter. When this member leads, start the rest/,
     );

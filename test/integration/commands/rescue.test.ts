@@ -12,6 +12,12 @@ const rescuesOf = ({ folder }: ServerProcess) =>
     .filter((name) => name.includes('rescue'))
     .map((name) => join(folder, name));
 
+/** Permissions don't bind root, who may run these tests. */
+const CLOSED_DATA_DIR = `
+  const fs = require('node:fs'), { open } = fs.promises;
+  fs.promises.open = (path, ...rest) => (path.includes('/data/') ? Promise.reject(new Error('EACCES')) : open(path, ...rest));
+  require('node:module').syncBuiltinESMExports();`;
+
 async function serve(prepare: (server: ServerProcess) => void = () => undefined) {
   const server = await ServerProcess.alone();
   prepare(server);
@@ -93,6 +99,15 @@ it('the server writes the file again at its stop, if the deletion has taken that
   await expectRecovery(server);
 });
 
+it('at its stop, a server that may not write to dataDir takes the folder for temporary files', async () => {
+  const { server } = await serve((each) => (each.preload = CLOSED_DATA_DIR));
+  remove(join(server.dataDir, 'version-2'));
+  await server.stop();
+  expect(server.log).toContain(`can't be saved in ${server.dataDir}: EACCES\n`);
+  expect(dirname((await server.rescued()).file)).toBe(server.temporary);
+  await expectRecovery(server);
+});
+
 it('a server with its files writes none at its stop', async () => {
   const { server } = await serve();
   expect([await server.stop(), rescuesOf(server)]).toEqual([0, []]);
@@ -127,5 +142,5 @@ it('after a failed write the server stays up, and saves its memory when there is
 it('a server that can write nothing stops when it is told to, and leaves no part of a file', async () => {
   const server = await strandOnFullVolume();
   expect([await server.stop(), rescuesOf(server)]).toEqual([0, []]);
-  expect(server.log).toContain('The server stops all the same');
+  expect(server.log).toContain('this server stops without a copy of its memory');
 });

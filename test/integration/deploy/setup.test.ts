@@ -301,8 +301,8 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       await setUp(HOSTS);
       const writes = ledger();
       await writes.write('only-in-memory');
-      const paths = [HOME, `${HOME}/data`, `${HOME}/data/version-2`];
-      await Promise.all(HOSTS.map((host, at) => on(host, `sudo rm -r ${paths[at]}`)));
+      const paths = [HOME, `${HOME}/data`, `${HOME}/data/version-2/*`];
+      await Promise.all(HOSTS.map((host, at) => on(host, `sudo sh -c "rm -r ${paths[at]}"`)));
       // The last one still has its myid, so its script leaves it running, and fails.
       const said = await machines.type(`set +e; ${ofManual('A folder is gone under a running server')} 2>&1; true`);
       const zxids = said.match(/(?<=From its memory: .* zxid )0x\w+/g).map(Number);

@@ -8,7 +8,7 @@ import { toSpace } from '../file-disk.ts';
 import { clearTimeout, setTimeout } from '../time/real-timers.ts';
 import { lastBackupIn } from './backup-note.ts';
 
-const PATIENCE_MS: Millis = 1000;
+const PATIENCE_MS: Millis = 250;
 
 /**
  * Reads what the metrics show of the volumes, without blocking the event loop. While a volume hangs, the metrics have
@@ -22,6 +22,8 @@ export class VolumeReader {
 
   constructor(config: Pick<ServerConfig, 'dataDir' | 'dataLogDir'>) {
     this.#config = config;
+    // The first request may find the pool busy with the program's own work.
+    void this.read();
   }
 
   async read(): Promise<VolumeFigures> {

@@ -101,7 +101,7 @@ fi
 in_trial() { as_user env -C "$trial" zkserver "$@" zoo.cfg 2>&1; }
 is_stranded() { in_trial status | grep -qF '${STRANDED}'; }
 # An idle server has not noticed yet.
-lacks_files() { [ ! -e $home/data/myid ] || [ ! -e $home/data/version-2 ]; }
+lacks_files() { [ ! -e $home/data/myid ] || ! ls $home/data/version-2/snapshot.* > /dev/null 2>&1; }
 if runs && { lacks_files || is_stranded; }; then
   install -d -m 755 $home
   install -d -m 700 -o $user -g $user $home/backups

@@ -39,7 +39,7 @@ export class Rescue implements Rescuer {
   }
 
   begin(memory: Memory): void {
-    this.#begun ??= { memory, file: this.#saveInTheEnd(memory) };
+    this.#begun ??= { memory, file: this.#saveUntilDone(memory) };
   }
 
   /**
@@ -51,16 +51,19 @@ export class Rescue implements Rescuer {
     const { memory, file } = this.#begun;
     this.#ending.abort();
     const saved = await file;
-    const isThere = saved !== undefined && (await stat(saved).catch(() => undefined));
-    if (!isThere) await this.#save(memory, 'The server stops all the same');
+    if (saved !== undefined && (await stat(saved).catch(() => undefined))) return;
+    // Nobody can make room any more, so any place will do.
+    for (const folder of new Set([await placeFor(memory), resolve(tmpdir())]))
+      if ((await this.#save(memory, folder)) !== undefined) return;
+    this.#runLog.error('this server stops without a copy of its memory');
   }
 
   /** Nothing else would let an operator who has made room get the data out. */
-  async #saveInTheEnd(memory: Memory): Promise<string | undefined> {
+  async #saveUntilDone(memory: Memory): Promise<string | undefined> {
     const { signal } = this.#ending;
     for (let pauseMs = FIRST_PAUSE_MS; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-      const remedy = `Keep this server running, and let it write there. It tries again in ${pauseMs / 1000} s`;
-      const file = await this.#save(memory, remedy);
+      const remedy = `. Keep this server running, and let it write there. It tries again in ${pauseMs / 1000} s`;
+      const file = await this.#save(memory, await placeFor(memory), remedy);
       if (file !== undefined) return file;
       await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
     }
@@ -68,17 +71,16 @@ export class Rescue implements Rescuer {
   }
 
   /** @returns the file; undefined after a failure, which it logs */
-  async #save(memory: Memory, remedy: string): Promise<string | undefined> {
+  async #save(memory: Memory, folder: string, remedy = ''): Promise<string | undefined> {
     const { config, database } = memory;
-    const hasDataDir = (await stat(config.dataDir).catch(() => undefined))?.isDirectory();
-    const folder = resolve(hasDataDir ? config.dataDir : tmpdir());
     const zxid = toHex(database.lastZxid);
     // Several servers may share the folder, and other users must not be able to guess the name.
     const file = join(folder, `${PREFIX}${zxid}-${randomBytes(4).toString('hex')}`);
     try {
       await writeBackup(file, memory);
     } catch (error) {
-      this.#runLog.error(`the memory can't be saved in ${folder}: ${toError(error).message}. ${remedy}`);
+      const failure = `the memory can't be saved in ${folder}: ${toError(error).message}`;
+      this.#runLog.error(this.#ending.signal.aborted ? failure : failure + remedy);
       return undefined;
     }
     await syncFolder(folder);
@@ -86,6 +88,11 @@ export class Rescue implements Rescuer {
     this.#runLog.error(`${saved}. ${howToRecover(file, config, this.#source)}`);
     return file;
   }
+}
+
+async function placeFor({ config: { dataDir } }: Memory): Promise<string> {
+  const found = await stat(dataDir).catch(() => undefined);
+  return resolve(found?.isDirectory() ? dataDir : tmpdir());
 }
 
 /** The file gets its name only when it is whole and durable. */
@@ -121,9 +128,9 @@ function howToRecover(file: string, config: ServerConfig, source: ConfigSource):
   const start = `Stop this server (process ${process.pid}). If its files were only moved or hidden, put them back.`;
   if (ensemble === undefined) return `${start} Otherwise ${run}`;
   return (
-    `${start} Otherwise write ${serverId} into ${resolve(myidFileIn(dataDir))}. ` +
+    `${start} Otherwise write ${serverId} into ${resolve(myidFileIn(dataDir))}, and create its folder if need be. ` +
     'If the other members serve, empty its data folders except for myid, and start it. ' +
-    `If they don't, stop them all. Then, unless one of them has a higher zxid, ${run}`
+    `If they don't, stop them all, and recover only one: a member with the highest zxid. For this one, ${run}`
   );
 }
 
