@@ -108,6 +108,25 @@ it('at its stop, a server that may not write to dataDir takes the folder for tem
   await expectRecovery(server);
 });
 
+it.each<[string, (folder: string) => void]>([
+  ['deleted', remove],
+  [
+    'renamed, and then loses its files',
+    (folder) => {
+      fs.renameSync(folder, `${folder}-renamed`);
+      remove(`${folder}-renamed/data/version-2`);
+    },
+  ],
+])('a server with a relative dataDir saves its memory if its working folder is %s', async (_, lose) => {
+  const { server, client } = await serve((each) => {
+    fs.appendFileSync(each.zooCfg, 'dataDir=data\n');
+    each.preload = "require('node:fs').mkdirSync('work'); process.chdir('work')";
+  });
+  lose(join(server.folder, 'work'));
+  await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
+  expect(dirname((await server.rescued()).file)).toBe(server.temporary);
+});
+
 it('a server with its files writes none at its stop', async () => {
   const { server } = await serve();
   expect([await server.stop(), rescuesOf(server)]).toEqual([0, []]);

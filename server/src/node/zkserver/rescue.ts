@@ -91,7 +91,7 @@ export class Rescue implements Rescuer {
 }
 
 async function placeFor({ config: { dataDir } }: Memory): Promise<string> {
-  const found = await stat(dataDir).catch(() => undefined);
+  const found = await stat(resolve(dataDir)).catch(() => undefined);
   return resolve(found?.isDirectory() ? dataDir : tmpdir());
 }
 
