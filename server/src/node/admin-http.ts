@@ -9,10 +9,10 @@ import type { ServerView } from '../admin/server-view.ts';
 import { type AdminServerConfig, isAnyAddress, type PrometheusConfig } from '../config/config.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Address, RunLog } from '../ports.ts';
-import type { VolumeReader } from './health/volume-reader.ts';
 import { uncontained } from './http/containment.ts';
 import { endAsFailed } from './http/failed-request.ts';
 import * as realTimers from './time/real-timers.ts';
+import type { VolumeReader } from './volume-reader.ts';
 
 /**
  * The HTTP endpoints for admin commands and Prometheus metrics (Apache ZooKeeper's `JettyAdminServer` and

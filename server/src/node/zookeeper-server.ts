@@ -21,7 +21,6 @@ import {
 import { BackupHttp } from './backup-http.ts';
 import { DataFolders } from './data-folders.ts';
 import { nodeGzip } from './gzip.ts';
-import { VolumeReader } from './health/volume-reader.ts';
 import type { HttpHandler } from './http/http-handler.ts';
 import { isLoopback } from './http/relay.ts';
 import { HttpHandlers } from './http-handlers.ts';
@@ -34,6 +33,7 @@ import { acceptTls, TcpNetwork } from './tcp.ts';
 import { certificateMetrics } from './tls/certificate-metrics.ts';
 import { TlsContexts } from './tls/tls-contexts.ts';
 import { SERVER_OPTIONS, warnOfUnknownOptions } from './unknown-options.ts';
+import { VolumeReader } from './volume-reader.ts';
 
 /** The options of a server. Only `dataDir` is required. `clientPort` defaults to 2181, and 0 picks a free port. */
 export type ZooKeeperServerOptions = Omit<ServerConfigOptions, 'clientPort'> &

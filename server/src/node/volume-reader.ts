@@ -1,12 +1,12 @@
 import { statfs } from 'node:fs';
 import { promisify } from 'node:util';
-import type { VolumeFigures } from '../../admin/prometheus.ts';
-import type { ServerConfig } from '../../config/config.ts';
-import type { Millis, Space } from '../../ports.ts';
-import { versionFolder } from '../data-folders.ts';
-import { toSpace } from '../file-disk.ts';
-import { clearTimeout, setTimeout } from '../time/real-timers.ts';
-import { lastBackupIn } from './backup-note.ts';
+import type { VolumeFigures } from '../admin/prometheus.ts';
+import type { ServerConfig } from '../config/config.ts';
+import type { Millis, Space } from '../ports.ts';
+import { versionFolder } from './data-folders.ts';
+import { toSpace } from './file-disk.ts';
+import { lastBackupIn } from './health/backup-note.ts';
+import { clearTimeout, setTimeout } from './time/real-timers.ts';
 
 const PATIENCE_MS: Millis = 250;
 
