@@ -117,6 +117,8 @@ export async function hostFolder(folder: string, { runLog, onServing, mayStop }:
     onServing();
     for (let looks = 0; state.failure === undefined && !state.isStranded; looks++) {
       if (own === undefined || numberOfAddress() !== own) break;
+      // Unlike other servers, this one waits for its volume at every look anyway.
+      if (looks % LOOKS_PER_SWEEP === 0 && server.checkFolders()) break;
       if (server.view().connections.size > 0) state.usedAt = clock.now();
       else if (clock.now() - state.usedAt > IDLE_MS && mayStop()) break;
       server.absent.look();
