@@ -1,4 +1,5 @@
-import { statfs } from 'node:fs';
+// A named import of `statfs` would fail on an old Node, before the package can say which version it needs.
+import fs from 'node:fs';
 import { promisify } from 'node:util';
 import type { VolumeFigures } from '../admin/prometheus.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -48,4 +49,4 @@ export class VolumeReader {
 
 /** The subfolder may be a volume of its own. */
 const spaceIn = (folder: string): Promise<Space | undefined> =>
-  promisify(statfs)(versionFolder(folder)).then(toSpace, () => undefined);
+  promisify(fs.statfs)(versionFolder(folder)).then(toSpace, () => undefined);
