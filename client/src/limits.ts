@@ -26,6 +26,9 @@ export const CREDENTIALS_BYTES_MAX = 16 * MIB;
 /** Paths that events have named, and that a watch stream has yet to read. Beyond it, the whole tree is read again. */
 export const STALE_PATHS_BYTES_MAX = 10 * MIB;
 
+/** A large tree gets room for all its paths. Its load would else start over before it ends. */
+export const stalePathsBytesMax = (znodes: number): number => Math.max(STALE_PATHS_BYTES_MAX, 2 * ITEM_BYTES * znodes);
+
 /** The warnings that are remembered. Beyond it, a warning may be repeated. */
 export const WARNED_BYTES_MAX = MIB;
 

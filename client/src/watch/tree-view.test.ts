@@ -43,7 +43,7 @@ describe('a tree that changes faster than it is read', () => {
   const paths = Array.from({ length: 10_000 }, (_, i) => `/a/${i}`);
 
   /** A view that has been read, and how it is read from then on. */
-  async function viewed() {
+  async function viewed(children = ['0']) {
     const { client } = await started();
     const view = new TreeView(client.watchScope, { server: '/a', user: '/a' });
     const reads: string[] = [];
@@ -54,7 +54,7 @@ describe('a tree that changes faster than it is read', () => {
         reads.push(path);
         return { data: Buffer.alloc(0), stat };
       },
-      getChildren: async (path: string) => ({ children: path === '/a' ? ['0'] : [], stat }),
+      getChildren: async (path: string) => ({ children: path === '/a' ? children : [], stat }),
     };
     const readAll = async () => {
       reads.length = 0;
@@ -83,6 +83,15 @@ describe('a tree that changes faster than it is read', () => {
     // Once, and not at each event from then on.
     tell('/a/0');
     expect(await readAll()).toEqual(['/a/0']);
+  });
+
+  it('is read path by path if events have named all znodes of a large tree, but anew after twice as many', async () => {
+    const names = Array.from({ length: 12_000 }, (_, i) => `${i}`);
+    const { readAll, tell } = await viewed(names);
+    for (const name of names) tell(`/a/${name}`);
+    expect(await readAll()).toEqual(names.map((name) => `/a/${name}`));
+    for (const name of names) for (const prefix of ['', 'new-']) tell(`/a/${prefix}${name}`);
+    expect((await readAll())[0]).toBe('/a');
   });
 
   it('is read path by path as long as fewer wait, however many there have been', async () => {

@@ -40,6 +40,9 @@ export type ZnodeChange =
 /**
  * The whole tree has been read and reported, for the first time, or again after an outage. `path` is that of the root.
  * With `gap`, znodes below it may have come and gone unseen since the last `synced`, without a change of their own.
+ *
+ * It waits for a round trip in which nobody writes, but only 32 of them. So beside a writer that hardly pauses, the tree
+ * may show half a transaction at `synced`. The other half follows.
  */
 export type TreeSynced = ChangeBase & { readonly kind: 'synced' };
 

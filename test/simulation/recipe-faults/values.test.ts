@@ -3,8 +3,16 @@
  * `seeds.fixture.ts`.
  */
 import { describe, it } from 'vitest';
-import { isRetryable, NodeExistsError, NoNodeError, NotEmptyError } from 'zookeeper-client-ts';
+import {
+  CuratorFramework,
+  isRetryable,
+  NodeExistsError,
+  NoNodeError,
+  NotEmptyError,
+  RetryNTimes,
+} from 'zookeeper-client-ts';
 import { type ChildData, CuratorCache, DistributedAtomicLong, string } from 'zookeeper-recipes-ts';
+import { type Range, SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { type Actor, BEFORE_ANY, FAULTS, RecipeWorld } from './recipe-world.fixture.ts';
 
@@ -96,9 +104,11 @@ const writerOf = (actor: Actor): Writer => ({
   chance: (probability) => actor.chance(probability),
 });
 
+type Caches = Map<Actor, { cache: CuratorCache<string>; heard: HeardTree }>;
+
 async function runCache(seed: number): Promise<Marks> {
   const run = new RecipeWorld({ seed, actors: 4, workMs: 12_000, versionEnds: BEFORE_ANY });
-  const caches = new Map<Actor, { cache: CuratorCache<string>; heard: HeardTree }>();
+  const caches: Caches = new Map();
   await run.play(async (actor) => {
     if (run.actors.indexOf(actor) >= 2) {
       while (run.isWorking) {
@@ -112,6 +122,74 @@ async function runCache(seed: number): Promise<Marks> {
     await cache.start();
     run.mark('synced');
   });
+  return await checkCaches(run, caches);
+}
+
+const TRIP_MS = 20;
+const BUSY_TRIPS = 50;
+
+/** The writer's connection is quick and never fails, so that no round trip of the caches passes without a write. */
+async function runBusyCache(seed: number): Promise<Marks> {
+  const run = new RecipeWorld({ seed, actors: 2, workMs: 8000, hasOldClients: true, versionEnds: BEFORE_ANY });
+  const caches: Caches = new Map();
+  const stopWriter = startSteadyWriter(run);
+  await run.play(async (actor) => {
+    for (const link of [[actor.name, 's1'] as const, ['s1', actor.name] as const])
+      run.world.network.shape(...link, { delayMs: [0.4 * TRIP_MS, 0.5 * TRIP_MS] });
+    const cache = new CuratorCache(actor.client, ROOT, { serializer: string });
+    caches.set(actor, { cache, heard: new HeardTree(run, cache) });
+    // With one-shot watches, a round has two trips. A load is due only while nothing holds up its client.
+    const withinMs = 2 * (BUSY_TRIPS + 10) * TRIP_MS;
+    for (let load = () => cache.start(); run.isWorking; load = () => cache.rebuild()) {
+      const isDue = () => !run.isRecovering && actor.process.state === 'running';
+      const wait = run.harm.awaits(`the load of ${actor.name}`, { isDue, withinMs });
+      const startedAt = run.world.nowMs;
+      await load();
+      wait.end();
+      if (run.world.nowMs - startedAt > 30 * 0.8 * TRIP_MS) run.mark('synced without a quiet round');
+      await actor.pause([0, 500]);
+    }
+  });
+  await stopWriter();
+  return await checkCaches(run, caches);
+}
+
+/** Returns a function that stops it. */
+function startSteadyWriter(run: RecipeWorld): () => Promise<void> {
+  const process = run.world.spawn('writer', { usesPromises: true });
+  const client = CuratorFramework.builder()
+    .connectString('s1:2181')
+    .retryPolicy(new RetryNTimes(0, 0))
+    .ensembleTracker(false)
+    .ports(process.clientPorts)
+    .build();
+  const random = new SeededRandom(run.world.seed, 'writer');
+  const between = ([min, max]: Range) => min + Math.floor(random.next() * (max - min + 1));
+  const writer = { client, between, chance: (probability: number) => random.next() < probability };
+  let isStopped = false;
+  const write = (count: number) => {
+    if (isStopped) return;
+    // A refused change makes no event, so every second write is one that succeeds.
+    const writing = client.connected && (count % 2 === 0 ? change(run, writer) : touch(client, count));
+    if (writing) writing.catch((error: unknown) => void (isStopped || run.violation(`the writer: ${error}`)));
+    process.clock.after(between([1, 6]), () => write(count + 1));
+  };
+  void process.act(() => {
+    client.start();
+    write(0);
+  });
+  return () => {
+    isStopped = true;
+    return run.world.perform(process, () => client.close());
+  };
+}
+
+const touch = (client: CuratorFramework, count: number) =>
+  client.create(`${ROOT}/busy`, { parents: true, orSetData: true, data: `${count}` }).catch((error: unknown) => {
+    if (!isRetryable(error)) throw error;
+  });
+
+async function checkCaches(run: RecipeWorld, caches: Caches): Promise<Marks> {
   for (const [actor, { cache, heard }] of caches) {
     if (actor.process.state === 'dead') continue;
     const shown = () => [...cache].map((node) => `${node.path} ${stateOf(node)}`).sort();
@@ -176,6 +254,11 @@ describe('in every seed', seeded(), () => {
   it('a cache goes from step to step that are possible, and shows the tree when the faults are over', async () => {
     const covers = [...FAULTS, 'synced', 'changed', 'deleted', 'deleted and created in one transaction'];
     await runSeeds({ name: 'a cache goes', file, covers, run: runCache });
+  });
+
+  it('a cache finishes each load beside a writer that never pauses', { tags: ['long'] }, async () => {
+    const covers = [...FAULTS, 'synced without a quiet round', 'changed', 'deleted'];
+    await runSeeds({ name: 'a cache finishes', file, covers, run: runBusyCache });
   });
 
   it('a counter has counted what has succeeded, and at most what nobody knows of besides', async () => {
