@@ -54,11 +54,17 @@ describe('lead', () => {
     expect(lines).toContainEqual(expect.stringMatching(/lead \/leader, attempt 1: the work threw.*no database/s));
   });
 
-  it('pauses longer after each throw, and begins anew after a leadership of a minute', async () => {
-    const { run, join, clock, sleep } = await setUp();
+  it.each([
+    ['its work', (client, work) => lead(client, PATH, work)],
+    [
+      'a LeaderSelector',
+      (client, takeLeadership) => new LeaderSelector(client, PATH, { takeLeadership }).autoRequeue().start(),
+    ],
+  ])('%s pauses longer after each throw, and begins anew after a leadership of a minute', async (_, start) => {
+    const { run, clock, sleep } = await setUp();
     const pauses: number[] = [];
     let thrownAt = clock.now();
-    await join(run.client, async () => {
+    start(run.client, async () => {
       pauses.push(Math.floor((clock.now() - thrownAt) / 100) * 100);
       if (pauses.length === 4) await sleep(60_000);
       thrownAt = clock.now();
