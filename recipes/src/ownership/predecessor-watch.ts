@@ -72,7 +72,8 @@ export class PredecessorWatch {
         what: `behind ${znode}, which is not ephemeral and so stays until somebody deletes it`,
         hasNoHint: true,
       };
-    const what = `behind ${isNameless ? `the session ${toHex(sessionId)}` : shorten(data)}`;
-    return { what, hasNoHint: sessionId === this.#client.sessionId };
+    // Java's mutex can be entered again, so a ported program may wait for itself.
+    if (sessionId === this.#client.sessionId) return { what: 'behind another call of this client', hasNoHint: true };
+    return { what: `behind ${isNameless ? `the session ${toHex(sessionId)}` : shorten(data)}` };
   }
 }

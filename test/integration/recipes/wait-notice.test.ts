@@ -59,3 +59,22 @@ it.each([
   await clock.advance(10_000);
   expect(lines).toHaveLength(1);
 });
+
+it('a mutex that is taken again inside its own work logs that it waits for this client', async () => {
+  const clock = new TestingClock();
+  const lines: string[] = [];
+  const log = (line) => line.startsWith('waiting') && lines.push(line);
+  await using server = await orKeeper(TestingServer.start({ clock }));
+  await using client = await connect(server.connectString, {
+    clock,
+    logger: { debug: log, info: log, warn: log, error: log },
+  });
+  const mutex = new InterProcessMutex(client, '/r');
+  await using _held = await mutex.acquire();
+  const signal = new AbortController();
+  const again = mutex.acquire({ signal: signal.signal }).catch((reason) => reason);
+  for (let step = 0; step < 20; step++) await client.sync('/');
+  await clock.advance(3_100);
+  signal.abort('enough');
+  expect([await again, lines]).toEqual(['enough', ['waiting at /r behind another call of this client']]);
+});
