@@ -76,3 +76,21 @@ it('a collision during a stall is forgotten at the next success, so a worker wit
   turns.onCollision(now - 10);
   expect(turns.remainingMs()).toBe(0);
 });
+
+it('at a new item, an idle worker tries at once after a long job, and later pauses less than one with short jobs', () => {
+  const pausesOf = (jobMs: number) => {
+    let now = 0;
+    const turns = new Turns({ clock: { now: () => now } as Clock, random: () => 0.999_999 }, () => 1);
+    now = 10;
+    turns.onCollision(0);
+    turns.onWorked(jobMs, { takesBatches: false });
+    turns.onIdle();
+    const first = turns.remainingMs();
+    now += first + 10;
+    turns.onCollision(now - 10);
+    turns.onIdle();
+    return [first, turns.remainingMs()];
+  };
+  const [[atOnce, shortened], [first, later]] = [pausesOf(1_000), pausesOf(0)];
+  expect([atOnce, first > 0, shortened > 0, shortened <= later / 2]).toEqual([0, true, true, true]);
+});
