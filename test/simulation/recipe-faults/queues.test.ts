@@ -3,7 +3,7 @@
  * `seeds.fixture.ts`.
  */
 import { describe, it } from 'vitest';
-import { isRetryable, SessionFailedError } from 'zookeeper-client-ts';
+import { CreateMode, hasCode, isRetryable, SessionFailedError } from 'zookeeper-client-ts';
 import {
   type ConsumeOptions,
   type Delivery,
@@ -17,6 +17,7 @@ import {
   SimpleDistributedQueue,
   string,
 } from 'zookeeper-recipes-ts';
+import { encodeItems } from '../../../recipes/src/queue/item/item-format.ts';
 import type { Activity } from '../../support/simulator/harm/harm.ts';
 import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
@@ -209,6 +210,70 @@ async function runAttempts(life: Life): Promise<Marks> {
   return run.marks;
 }
 
+/** The server sweeps its containers often, beside a producer that works as Java's does: it never creates the path. */
+async function runSweeps(life: Life): Promise<Marks> {
+  const isCalm = life.seed % 3 === 0;
+  const settings = ['znode.container.checkIntervalMs=700'];
+  const run = new RecipeWorld({
+    ...life,
+    actors: 2 + (life.seed % 4),
+    isCalm,
+    settings,
+    hasOldClients: life.seed % 5 === 0,
+  });
+  const jobs = new Jobs(run);
+  const isMissing = (path: string) => run.server.database.tree.find(path) === undefined;
+  const isGone = () => run.isWorking && isMissing(JOBS);
+  // Without faults, each consumer has seen the folder of the locks.
+  const areLocksGone = () => run.isWorking && jobs.delivered.size > 0 && isMissing(`${JOBS}-locks`);
+  if (isCalm) run.harm.awaits('a folder', { isDue: () => isGone() || areLocksGone(), withinMs: 300 });
+  else run.awaits("the queue's folder", isGone);
+  let hadFolder = false;
+  run.afterEachTransaction(() => {
+    if (hadFolder && isMissing(JOBS)) run.mark('swept');
+    hadFolder = !isMissing(JOBS);
+  });
+  jobs.produceBy(1);
+  await run.play(async (actor) => {
+    if (jobs.producing.has(actor)) return produceAsJava(jobs, actor);
+    const queue = new DistributedQueue(actor.client, JOBS, { serializer: string });
+    queue.on('error', () => undefined);
+    queue.onMessage(async (value, { held }) => {
+      const activity = jobs.deliver(actor, value, 'at-least-once', held?.signal);
+      await actor.pause([0, 100]);
+      const fails = actor.chance(0.1);
+      if (fails || held?.signal.aborted) activity.giveUp();
+      else activity.finish();
+      if (fails) throw new Error('the callback fails');
+    });
+    while (!jobs.isDrained) await actor.pause([100, 200]);
+    await queue.close();
+  });
+  jobs.check('at-least-once');
+  await run.close();
+  return run.marks;
+}
+
+async function produceAsJava(jobs: Jobs, actor: Actor): Promise<void> {
+  const { run } = jobs;
+  for (let count = 1; run.isWorking; count++) {
+    await actor.pause(actor.chance(0.2) ? [1000, 3000] : [0, 20]);
+    const value = `${actor.name}-${count}`;
+    try {
+      // Without retries, which could store it twice.
+      await actor.client.zookeeper.create(`${JOBS}/queue-`, {
+        data: encodeItems([Buffer.from(value)]),
+        mode: CreateMode.PERSISTENT_SEQUENTIAL,
+      });
+      jobs.stored.add(value);
+      if (run.marks.has('swept')) run.mark('stored after a sweep');
+    } catch (error) {
+      if (!hasCode(error, 'NO_NODE') && !isRetryable(error)) throw error;
+    }
+  }
+  jobs.producing.delete(actor);
+}
+
 /** One consumer and no faults. `check` is told each value in its turn. */
 async function runCalm(
   life: Life,
@@ -333,6 +398,11 @@ describe('in every seed', seeded(), () => {
   it('a queue with a limit of attempts tries each message as often as it may, and loses none', async () => {
     const covers = [...FAULTS, 'stored', 'delivered again', 'interrupted', 'tried by several', 'failed in the end'];
     await runLives({ name: 'a queue with a limit of attempts', file, covers, run: runAttempts });
+  });
+
+  it('consumers restore a swept queue for a producer that never creates it', { tags: ['long'] }, async () => {
+    const covers = [...FAULTS, 'swept', 'stored after a sweep', 'delivered again'];
+    await runLives({ name: 'consumers restore a swept queue', file, covers, run: runSweeps });
   });
 
   it('a queue keeps its order', async () => {

@@ -68,6 +68,8 @@ export interface RecipeWorldOptions extends Life {
   readonly servers?: 1 | 3;
   /** Default: on, unless SIM_OFFERS says otherwise. Never under the policy `proven`. */
   readonly offers?: Offers;
+  /** Further lines of the servers' zoo.cfg. */
+  readonly settings?: readonly string[];
   /** Nothing goes wrong, but for the strike. Default: faults, drawn from the seed. */
   readonly isCalm?: boolean;
   readonly strike?: Strike | undefined;
@@ -248,7 +250,7 @@ export class RecipeWorld {
       cutServers: serverCount > 1 && drawn('cut servers'),
       deaths: drawn('deaths'),
     };
-    this.#servers = new Servers(this.world, serverCount, this.#offers);
+    this.#servers = new Servers(this.world, serverCount, this.#offers, options.settings);
     this.#sessionTimeoutMs = options.sessionTimeoutMs ?? this.#draws.between(SESSION_TIMEOUTS_MS, 1);
     this.harm = new Harm(this.world, (what) => this.mark(what));
     this.#newActor = (index) => {

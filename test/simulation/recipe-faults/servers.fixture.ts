@@ -36,7 +36,8 @@ export class Servers {
   #areAllServing = true;
   #isCut = false;
 
-  constructor(world: World, count: 1 | 3, offers: Offers) {
+  constructor(world: World, count: 1 | 3, offers: Offers, settings: readonly string[] = []) {
+    this.#zooCfg.push(...settings);
     this.#offers = offers;
     this.#world = world;
     this.#random = new SeededRandom(world.seed, 'servers');

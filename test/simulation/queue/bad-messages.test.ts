@@ -1,0 +1,135 @@
+/** The pauses after a callback has thrown, without `maxAttempts`: who waits for them, and how often the callback is called. */
+import { describe, expect, it } from 'vitest';
+import {
+  DistributedDelayQueue,
+  DistributedIdQueue,
+  DistributedPriorityQueue,
+  DistributedQueue,
+  type OnMessageOptions,
+  string,
+} from 'zookeeper-recipes-ts';
+import { connected } from '../../support/recipes/clients.fixture.ts';
+import { left, numbers } from '../../support/recipes/queue.fixture.ts';
+
+const LONG_AGO = Date.UTC(2010, 0);
+
+/** Each class, and the second argument of `put` for a rank. */
+const KINDS = {
+  plain: [DistributedQueue, () => undefined],
+  id: [DistributedIdQueue, (rank: number) => `id${rank}`],
+  priority: [DistributedPriorityQueue, (rank: number) => rank],
+  delay: [DistributedDelayQueue, (rank: number) => LONG_AGO + rank],
+} as const;
+
+interface Setting extends OnMessageOptions {
+  readonly kind: keyof typeof KINDS;
+  /** In the order of their ranks. */
+  readonly values: readonly string[];
+  readonly fails?: (value: string, ms: number) => boolean;
+  readonly hasOneRank?: boolean;
+}
+
+async function consuming({
+  kind,
+  values,
+  fails = (value) => value.startsWith('bad'),
+  hasOneRank,
+  ...options
+}: Setting) {
+  const run = await connected();
+  const [Queue, toRank] = KINDS[kind];
+  const queue = new Queue(run.client, '/queue', { serializer: string, errorPath: '/errors' });
+  queue.on('error', () => undefined);
+  await run.perform(() => Promise.all(values.map((value, at) => queue.put(value, toRank(hasOneRank ? 0 : at)))));
+  const startedAt = run.world.nowMs;
+  const calls: { value: string; ms: number; hasFailed: boolean }[] = [];
+  await run.perform(() => {
+    queue.onMessage((value) => {
+      const ms = run.world.nowMs - startedAt;
+      calls.push({ value, ms, hasFailed: fails(value, ms) });
+      if (calls.at(-1).hasFailed) throw new Error('the callback fails');
+    }, options);
+  });
+  return { run, queue, calls, done: () => calls.filter(({ hasFailed }) => !hasFailed) };
+}
+
+const named = (prefix: string, count: number): string[] => numbers(count).map((number) => `${prefix} ${number}`);
+
+describe('good messages', () => {
+  it.each([
+    ['priority', 'one bad one', 3_000, ['bad']],
+    ['delay', 'one bad one', 3_000, ['bad']],
+    ['plain', 'ten bad ones', 10_000, named('bad', 10)],
+    ['id', 'ten bad ones', 10_000, named('bad', 10)],
+    ['plain', 'ten equal bad ones', 10_000, Array(10).fill('bad')],
+  ] as const)('of a %s queue wait behind %s for less than %i ms', async (kind, _, withinMs, bad) => {
+    const { run, done } = await consuming({ kind, values: [...bad, ...named('good', 40)] });
+    await run.runFor(withinMs);
+    expect(done().map(({ value }) => value)).toEqual(named('good', 40));
+    expect(left(run)).toMatchObject({ items: bad.length, errors: 0 });
+  });
+
+  it.each([
+    ['different', named('bad', 3)],
+    ['equal', Array(3).fill('bad')],
+  ])('overtake three %s bad ones that share the first priority', async (_, bad) => {
+    const { run, queue, done } = await consuming({ kind: 'priority', values: bad, hasOneRank: true });
+    await run.perform(() => queue.put('good', 1));
+    await run.runFor(20_000);
+    expect(done().map(({ value }) => value)).toEqual(['good']);
+  });
+
+  it('wait for a second at most beside a message that has failed for minutes', async () => {
+    const { run, queue, calls, done } = await consuming({ kind: 'priority', values: ['bad'] });
+    await run.runFor(120_000);
+    for (let count = 1; count <= 100; count++) {
+      await run.perform(() => queue.put('good', 1));
+      await run.runUntil(() => done().length === count, 1_100);
+      expect(done()).toHaveLength(count);
+      await run.runFor(700);
+    }
+    const bad = calls.filter(({ hasFailed }) => hasFailed).map(({ ms }) => ms);
+    const pauses = bad.slice(1).map((ms, at) => Math.floor((ms - bad[at]) / 100) * 100);
+    expect(pauses.slice(0, 11)).toEqual([100, 200, 400, 800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
+  });
+
+  it.each(['priority', 'delay'] as const)('of a %s queue stay behind one that fails four times', async (kind) => {
+    const fails = (value: string, ms: number) => value === '0' && ms < 1_400;
+    // In a shorter queue, the consumer first takes the others of its list.
+    const { run, calls } = await consuming({ kind, values: numbers(40), fails });
+    await run.runFor(2_000);
+    expect(calls.map(({ value }) => value)).toEqual(['0', '0', '0', '0', ...numbers(40)]);
+  });
+
+  it('that are equal all go on at once after many have failed together', async () => {
+    const fails = (_: string, ms: number) => ms < 90;
+    const { run, done } = await consuming({ kind: 'plain', values: Array(50).fill('tick'), fails, concurrency: 10 });
+    await run.runFor(1_000);
+    expect(done()).toHaveLength(50);
+  });
+});
+
+it('another client takes a message at once, although the one that has failed at it pauses', async () => {
+  const { run } = await consuming({ kind: 'plain', values: ['bad'] });
+  await run.runFor(60_000);
+  const got: string[] = [];
+  const healthy = new DistributedQueue(run.other, '/queue', { serializer: string });
+  await run.performElsewhere(() => void healthy.onMessage((value) => got.push(value)));
+  await run.runFor(100);
+  expect(got).toEqual(['bad']);
+});
+
+it.each([
+  [{}, 64],
+  [{ errorMode: 'delete' }, 10],
+  [{ errorMode: 'reject' }, 10],
+  [{ delivery: 'at-most-once' }, 10],
+] as const)('with %j, a callback that fails for a minute is called at most %i times', async (options, callsMax) => {
+  const fails = (_: string, ms: number) => ms < 60_000;
+  const { run, calls, done } = await consuming({ kind: 'plain', values: numbers(100), fails, ...options });
+  await run.runFor(60_000);
+  expect(calls.length).toBeLessThanOrEqual(callsMax);
+  const lost = 'errorMode' in options ? calls.length : 0;
+  await run.runFor(31_000);
+  expect(done()).toHaveLength(100 - lost);
+});

@@ -1,0 +1,84 @@
+/** Running consumers create the queue's folders again, which Java's queues do only at their start. */
+import { describe, expect, it } from 'vitest';
+import { OPEN_ACL, Permission } from 'zookeeper-client-ts';
+import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
+import { connected } from '../../support/recipes/clients.fixture.ts';
+import { consumerOf, moreClients, newQueue, next, numbers } from '../../support/recipes/queue.fixture.ts';
+
+const SWEEP_MS = 61_000;
+const FOLDERS = ['/queue', '/queue-locks'];
+
+const czxidsOf = (run: ClientWorld) => {
+  const { tree } = run.server.database;
+  return FOLDERS.map((path) => tree.find(path)).map((node) => node && tree.czxid(node));
+};
+
+/** After this, the consumers have competed for some items, and the queue is empty. */
+async function use(run: ClientWorld): Promise<void> {
+  const { queue } = newQueue(run.other);
+  await run.performElsewhere(() => Promise.all(numbers(15).map((value) => queue.put(value))).then(() => queue.close()));
+  await run.runUntil(() => run.childrenAt('/queue').length === 0, 10_000);
+}
+
+async function expectRestored(run: ClientWorld, cause: () => Promise<void>): Promise<void> {
+  const before = czxidsOf(run);
+  await cause();
+  expect(czxidsOf(run).map((czxid, at) => czxid > before[at])).toEqual([true, true]);
+}
+
+describe.each(['LATEST', 'ZOOKEEPER_3_5'] as const)('with the compatibility %s', (servers) => {
+  it.each([1, 3])('%i consumers restore both folders after each sweep, until they are closed', async (count) => {
+    const run = await connected();
+    const queues = (await moreClients(run, count, servers)).map((client) => newQueue(client));
+    await run.perform(() => queues.map(({ queue }) => queue.onMessage(() => undefined)));
+    for (let sweep = 0; sweep < 2; sweep++) {
+      await use(run);
+      await expectRestored(run, () => run.runFor(SWEEP_MS));
+    }
+    await use(run);
+    await run.perform(() => Promise.all(queues.map(({ queue }) => queue.close())));
+    await run.runFor(SWEEP_MS);
+    expect([czxidsOf(run), queues.flatMap(({ errors }) => errors)]).toEqual([[undefined, undefined], []]);
+  });
+});
+
+it('a consumer restores what was swept while it had no session', async () => {
+  const run = await connected();
+  await run.perform(() => void newQueue(run.client).queue.onMessage(() => undefined));
+  await use(run);
+  await run.runFor(500);
+  await expectRestored(run, async () => {
+    run.wire.refuses = true;
+    run.wire.breakAll();
+    await run.runFor(SWEEP_MS);
+    expect(czxidsOf(run)).toEqual([undefined, undefined]);
+    run.wire.refuses = false;
+    await run.runFor(5_000);
+  });
+});
+
+it('a consumer without locks restores the queue while its program works, and makes no folder for locks', async () => {
+  const run = await connected();
+  const { queue } = newQueue(run.client);
+  await run.perform(() => queue.put('a long job').then(() => next(consumerOf(queue, { delivery: 'at-most-once' }))));
+  const [before] = czxidsOf(run);
+  await run.runFor(SWEEP_MS);
+  const [after, locks] = czxidsOf(run);
+  expect([after > before, locks]).toEqual([true, undefined]);
+});
+
+it('competing consumers that may not create the folders go on when somebody else does', async () => {
+  const run = await connected();
+  const got: string[] = [];
+  const queues = (await moreClients(run, 3)).map((client) => newQueue(client));
+  await run.perform(() => queues.map(({ queue }) => queue.onMessage((value) => got.push(value))));
+  await use(run);
+  await use(run);
+  const closed = OPEN_ACL.map(({ id }) => ({ id, perms: Permission.ALL & ~Permission.CREATE }));
+  await run.performElsewhere(() => run.other.setACL('/', closed));
+  await run.runFor(SWEEP_MS);
+  expect(czxidsOf(run)).toEqual([undefined, undefined]);
+  await run.performElsewhere(() => run.other.setACL('/', OPEN_ACL));
+  await use(run);
+  expect([got.length, queues.flatMap(({ errors }) => errors)]).toEqual([45, []]);
+});
