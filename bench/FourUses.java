@@ -33,6 +33,8 @@ class FourUses {
   };
   static CuratorFramework first, second;
 
+  interface OnItem { void run(String text) throws Exception; }
+
   public static void main(String[] args) throws Exception {
     String root = args[1], tree = args[2];
     List<CuratorFramework> all = new ArrayList<>();
@@ -53,6 +55,7 @@ class FourUses {
     say("a queue, one consumer, per second", itemsPerSecond(List.of(first), root + "/q1"));
     say("a queue, eight consumers, per second", itemsPerSecond(all, root + "/q8"));
     say("from put to the consumer, ms", deliveryMs(root + "/q"));
+    say("from put to the start, seven consumers that work, ms", startMs(all.subList(1, 8), root + "/q7"));
     say("from a write to the subscriber, ms", changeMs(root + "/value"));
     loadMs(tree);
     double loadMs = loadMs(tree);
@@ -107,7 +110,7 @@ class FourUses {
     CountDownLatch left = new CountDownLatch(ITEMS);
     List<DistributedQueue<String>> consumers = new ArrayList<>();
     double startedAt = now();
-    for (CuratorFramework client : clients) consumers.add(queueOf(client, path, left::countDown));
+    for (CuratorFramework client : clients) consumers.add(queueOf(client, path, text -> left.countDown()));
     left.await();
     double tookMs = now() - startedAt;
     for (DistributedQueue<String> consumer : consumers) consumer.close();
@@ -117,7 +120,7 @@ class FourUses {
   static double deliveryMs(String path) throws Exception {
     Semaphore arrivals = new Semaphore(0);
     List<Double> took = new ArrayList<>();
-    try (DistributedQueue<String> consumer = queueOf(second, path, arrivals::release);
+    try (DistributedQueue<String> consumer = queueOf(second, path, text -> arrivals.release());
         DistributedQueue<String> producer = queueOf(first, path, null)) {
       for (int item = 0; item < 200; item++) {
         Thread.sleep(10);
@@ -128,6 +131,31 @@ class FourUses {
       }
     }
     return median(took);
+  }
+
+  /** Most consumers are idle when an item arrives. An item's value is the time of its put, and the first 50 warm up. */
+  static double startMs(List<CuratorFramework> clients, String path) throws Exception {
+    CountDownLatch left = new CountDownLatch(350);
+    List<Double> took = Collections.synchronizedList(new ArrayList<>());
+    List<DistributedQueue<String>> consumers = new ArrayList<>();
+    for (CuratorFramework client : clients) {
+      consumers.add(queueOf(client, path, putAt -> {
+        took.add(now() - Double.parseDouble(putAt));
+        Thread.sleep(Math.round(30 + 90 * Math.random()));
+        left.countDown();
+      }));
+    }
+    try (DistributedQueue<String> producer = queueOf(first, path, null)) {
+      double dueAt = now();
+      for (int item = 0; item < 350; item++) {
+        dueAt -= 30 * Math.log(1 - Math.random());
+        Thread.sleep(Math.max(Math.round(dueAt - now()), 0));
+        producer.put(Double.toString(now()));
+      }
+    }
+    left.await();
+    for (DistributedQueue<String> consumer : consumers) consumer.close();
+    return median(took.subList(50, 350));
   }
 
   /** The first half of the writes warms up. */
@@ -161,9 +189,9 @@ class FourUses {
   }
 
   /** Without `onItem`, the queue only produces. */
-  static DistributedQueue<String> queueOf(CuratorFramework client, String path, Runnable onItem) throws Exception {
+  static DistributedQueue<String> queueOf(CuratorFramework client, String path, OnItem onItem) throws Exception {
     QueueConsumer<String> consumer = onItem == null ? null : new QueueConsumer<>() {
-      public void consumeMessage(String text) { onItem.run(); }
+      public void consumeMessage(String text) throws Exception { onItem.run(text); }
       public void stateChanged(CuratorFramework changed, ConnectionState state) {}
     };
     DistributedQueue<String> queue =

@@ -94,6 +94,29 @@ async function deliveryMs(path: string): Promise<number> {
   return median(took);
 }
 
+/** Most consumers are idle when an item arrives. An item's value is the time of its put, and the first 50 warm up. */
+async function startMs(path: string): Promise<number> {
+  await using producer = queueOf(first, path);
+  const consumers = all.slice(1).map((client) => queueOf(client, path));
+  const arrivals = new Arrivals();
+  const done = arrivals.expect(350);
+  const took: number[] = [];
+  const work = async (putAt: string): Promise<void> => {
+    took.push(performance.now() - Number(putAt));
+    await pause(30 + 90 * Math.random());
+    arrivals.count();
+  };
+  for (const consumer of consumers) consumer.onMessage(work);
+  for (let item = 0, dueAt = performance.now(); item < 350; item++) {
+    dueAt -= 30 * Math.log(1 - Math.random());
+    await pause(Math.max(dueAt - performance.now(), 0));
+    await producer.put(`${performance.now()}`);
+  }
+  await done;
+  await Promise.all(consumers.map((consumer) => consumer.close()));
+  return median(took.slice(50));
+}
+
 /** The first half of the writes warms up. */
 async function changeMs(path: string): Promise<number> {
   await first.create(path);
@@ -121,6 +144,7 @@ await itemsPerSecond([first], `${root}/q0`);
 say('a queue, one consumer, per second', await itemsPerSecond([first], `${root}/q1`));
 say('a queue, eight consumers, per second', await itemsPerSecond(all, `${root}/q8`));
 say('from put to the consumer, ms', await deliveryMs(`${root}/q`));
+say('from put to the start, seven consumers that work, ms', await startMs(`${root}/q7`));
 say('from a write to the subscriber, ms', await changeMs(`${root}/value`));
 await loadMs(false);
 say('a cache loads 20,000 znodes, ms', await loadMs(false));
