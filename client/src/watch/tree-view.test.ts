@@ -103,6 +103,26 @@ describe('a tree that changes faster than it is read', () => {
   });
 });
 
+// Servers before 3.9 send events also for what a client may not read.
+it('a tree is synced after 32 further rounds, although an unreadable znode is written in each', async () => {
+  const { client } = await started();
+  client.on('error', () => undefined);
+  const view = new TreeView(client.watchScope, { server: '/a', user: '/a' });
+  const stat = { czxid: 1n, mzxid: 1n, numChildren: 1 };
+  const zk = {
+    getData: async (path: string) => {
+      if (path === '/a') return { data: Buffer.alloc(0), stat };
+      view.onEvent({ type: EventType.NodeDataChanged, path, state: KeeperState.SyncConnected });
+      throw new NoAuthError(path);
+    },
+    getChildren: async () => ({ children: ['secret'], stat }),
+  };
+  let rounds = 0;
+  for (; !view.isSynced && rounds < 100; rounds++)
+    await view.read({ zk: zk as unknown as ZooKeeper, watcher: undefined });
+  expect(rounds).toBe(3 + 32);
+});
+
 it('a tree finds a child whose events came before those of its recreated parent', async () => {
   const { client } = await started();
   const view = new TreeView(client.watchScope, { server: '/a', user: '/a' });

@@ -1,7 +1,7 @@
 // @module-tag long
 /** Everything that stands on a watched tree finishes its load beside a writer that never pauses. */
 import { describe, expect, it } from 'vitest';
-import { type CuratorFramework, OPEN_ACL, Permission, type ZookeeperCompatibility } from 'zookeeper-client-ts';
+import type { CuratorFramework, ZookeeperCompatibility } from 'zookeeper-client-ts';
 import { watch } from 'zookeeper-client-ts/rx';
 import {
   CuratorCache,
@@ -21,7 +21,6 @@ const ROOT = '/services/web';
 const ZNODES = 100;
 const TRIP_MS = 20;
 const WRITE_EVERY_MS = 4;
-const UNREADABLE = OPEN_ACL.map(({ id }) => ({ id, perms: Permission.ALL & ~Permission.READ }));
 
 const first = <T>(stream: AsyncIterable<T>): Promise<T> =>
   stream[Symbol.asyncIterator]()
@@ -167,13 +166,5 @@ describe('beside a writer that never pauses', () => {
     };
     for (const cause of [() => run.wire.breakAll(), () => cache.rebuild()])
       expect(await tripsOf(run, after(cause))).toBeLessThan(60);
-  });
-
-  it('a cache starts although the written znode is unreadable', async () => {
-    const run = await planted();
-    run.client.on('error', () => undefined);
-    await run.performElsewhere(() => run.other.create(`${ROOT}/secret`, { acl: UNREADABLE }));
-    await keepWriting(run, (client) => client.setData(`${ROOT}/secret`, ''));
-    expect(await tripsOf(run, READERS.CuratorCache)).toBeLessThan(60);
   });
 });

@@ -23,24 +23,23 @@ const KINDS = {
 
 interface Setting extends OnMessageOptions {
   readonly kind: keyof typeof KINDS;
-  /** In the order of their ranks. */
   readonly values: readonly string[];
   readonly fails?: (value: string, ms: number) => boolean;
-  readonly hasOneRank?: boolean;
+  readonly rankOf?: (at: number) => number;
 }
 
 async function consuming({
   kind,
   values,
   fails = (value) => value.startsWith('bad'),
-  hasOneRank,
+  rankOf = (at) => at,
   ...options
 }: Setting) {
   const run = await connected();
   const [Queue, toRank] = KINDS[kind];
   const queue = new Queue(run.client, '/queue', { serializer: string, errorPath: '/errors' });
   queue.on('error', () => undefined);
-  await run.perform(() => Promise.all(values.map((value, at) => queue.put(value, toRank(hasOneRank ? 0 : at)))));
+  await run.perform(() => Promise.all(values.map((value, at) => queue.put(value, toRank(rankOf(at))))));
   const startedAt = run.world.nowMs;
   const calls: { value: string; ms: number; hasFailed: boolean }[] = [];
   await run.perform(() => {
@@ -73,10 +72,10 @@ describe('good messages', () => {
     ['different', named('bad', 3)],
     ['equal', Array(3).fill('bad')],
   ])('overtake three %s bad ones that share the first priority', async (_, bad) => {
-    const { run, queue, done } = await consuming({ kind: 'priority', values: bad, hasOneRank: true });
-    await run.perform(() => queue.put('good', 1));
+    const rankOf = (at: number) => Number(at >= bad.length);
+    const { run, done } = await consuming({ kind: 'priority', values: [...bad, ...named('good', 40)], rankOf });
     await run.runFor(20_000);
-    expect(done().map(({ value }) => value)).toEqual(['good']);
+    expect(done()).toHaveLength(40);
   });
 
   it('wait for a second at most beside a message that has failed for minutes', async () => {
