@@ -3,6 +3,7 @@
  * `WatcherRemovalManager`). An abandoned watch uses server memory until it fires, which may be never.
  */
 import { EventType, KeeperState, WatcherType } from 'zookeeper-protocol-ts';
+import { getOrCreate } from '../get-or-create.ts';
 import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 
 /** One watch, with the server's path and the wrapped watcher that the session received. */
@@ -13,8 +14,8 @@ export interface PendingWatch {
 }
 
 export class WatcherRecord {
-  /** Watcher → its pending watches. */
-  readonly #pending = new Map<Watcher, PendingWatch[]>();
+  /** Watcher → its pending watches, by {@link keyOf}. One watcher may have thousands. */
+  readonly #pending = new Map<Watcher, Map<string, PendingWatch>>();
   readonly #recorded = new WeakMap<Watcher, Watcher>();
 
   /**
@@ -34,42 +35,42 @@ export class WatcherRecord {
 
   /** To be called when the server has the watch, before its event can come. */
   add(watch: PendingWatch): void {
-    const pending = this.#pending.get(watch.watcher) ?? [];
-    if (pending.some(({ path, type }) => path === watch.path && type === watch.type)) return;
-    this.#pending.set(watch.watcher, [...pending, watch]);
+    getOrCreate(this.#pending, watch.watcher, () => new Map()).set(keyOf(watch.type, watch.path), watch);
   }
 
   /** Returns all recorded watches and clears the record. */
   take(): PendingWatch[] {
-    const pending = [...this.#pending.values()].flat();
+    const pending = [...this.#pending.values()].flatMap((watches) => [...watches.values()]);
     this.#pending.clear();
     return pending;
   }
 
   #forget(watcher: Watcher, event: WatchedEvent): void {
-    const pending = (this.#pending.get(watcher) ?? []).filter((watch) => !isUsedUp(watch, event));
-    if (pending.length === 0) this.#pending.delete(watcher);
-    else this.#pending.set(watcher, pending);
+    const pending = this.#pending.get(watcher);
+    if (pending === undefined) return;
+    if (endsSession(event)) pending.clear();
+    else for (const type of typesUsedUpBy(event)) pending.delete(keyOf(type, event.path));
+    if (pending.size === 0) this.#pending.delete(watcher);
   }
 }
 
-/** Whether the event ends the watch. */
-function isUsedUp({ path, type }: PendingWatch, event: WatchedEvent): boolean {
-  switch (event.type) {
+const keyOf = (type: PendingWatch['type'], path: WatchedEvent['path']): string => `${type} ${path}`;
+
+const endsSession = ({ type, state }: WatchedEvent): boolean =>
+  type === EventType.None &&
+  (state === KeeperState.Expired || state === KeeperState.Closed || state === KeeperState.AuthFailed);
+
+/** The watches that the event ends at its path. */
+function typesUsedUpBy({ type }: WatchedEvent): PendingWatch['type'][] {
+  switch (type) {
+    // With a path, `None` says that a new session has lost the watch.
     case EventType.None:
-      // Either a new session reports the watch as lost, or the session has ended.
-      return (
-        event.path === path ||
-        event.state === KeeperState.Expired ||
-        event.state === KeeperState.Closed ||
-        event.state === KeeperState.AuthFailed
-      );
     case EventType.NodeDeleted:
-      return path === event.path;
+      return [WatcherType.Data, WatcherType.Children];
     case EventType.NodeChildrenChanged:
     case EventType.ChildWatchRemoved:
-      return path === event.path && type === WatcherType.Children;
+      return [WatcherType.Children];
     default:
-      return path === event.path && type === WatcherType.Data;
+      return [WatcherType.Data];
   }
 }
