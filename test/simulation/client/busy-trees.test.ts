@@ -146,6 +146,26 @@ it.each([
   }
 });
 
+it.each(['create', 'delete'])('a slow loop sees all of one large %s transaction at synced', async (kind) => {
+  const run = await connected();
+  const { client, other } = run;
+  const paths = Array.from({ length: 300 }, (_, at) => `/small/${at}`);
+  const write = (op: string) => other.transaction(paths.map((path) => other.op[op](path)));
+  await run.performElsewhere(() => other.create('/small').then(() => kind === 'delete' && write('create')));
+  const known = new Set<string>();
+  let taken = 0;
+  await run.perform(async () => {
+    for await (const change of client.watch('/small', { recursive: true })) {
+      if (change.kind === 'synced') break;
+      known[change.node === undefined ? 'delete' : 'add'](change.path);
+      const isLast = ++taken === (kind === 'delete' ? 301 : 1);
+      if (isLast) await write(kind);
+      await new Promise((resolve) => client.clock.after(isLast ? 200 : 5, resolve));
+    }
+  });
+  expect(known.size).toBe(kind === 'delete' ? 1 : 301);
+});
+
 describe('beside a writer that never pauses', () => {
   const write = WRITERS['changes the znodes'];
 
