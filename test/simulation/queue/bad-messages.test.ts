@@ -9,7 +9,7 @@ import {
   string,
 } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
-import { left, numbers } from '../../support/recipes/queue.fixture.ts';
+import { left, moreClients, newQueue, numbers } from '../../support/recipes/queue.fixture.ts';
 
 const LONG_AGO = Date.UTC(2010, 0);
 
@@ -106,6 +106,43 @@ describe('good messages', () => {
     await run.runFor(1_000);
     expect(done()).toHaveLength(50);
   });
+});
+
+it('a short outage causes no long pause, although idle lanes try the message again at once', async () => {
+  const { run, done } = await consuming({ kind: 'plain', values: ['0'], fails: (_, ms) => ms < 90, concurrency: 10 });
+  await run.runFor(300);
+  expect(done()).toHaveLength(1);
+});
+
+it('equal messages of which every second fails keep flowing', async () => {
+  let count = 0;
+  const { run, queue, done } = await consuming({
+    kind: 'plain',
+    values: [],
+    fails: () => count++ % 2 === 0,
+    concurrency: 10,
+  });
+  for (let put = 1; put <= 100; put++) {
+    await run.perform(() => Promise.all([queue.put('tick'), queue.put('tick')]));
+    await run.runFor(200);
+  }
+  await run.runFor(500);
+  expect(done()).toHaveLength(200);
+});
+
+it("ten workers write little more than each call's lock and requeue for one bad message", async () => {
+  const run = await connected();
+  let calls = 0;
+  const queues = (await moreClients(run, 10)).map((client) => newQueue(client).queue);
+  await run.perform(async () => {
+    for (const queue of queues) queue.onMessage(() => Promise.reject(new Error(`call ${++calls}`)));
+    await queues[0].put('bad');
+  });
+  await run.runFor(100_000);
+  const [callsBefore, zxidBefore] = [calls, run.server.database.lastZxid];
+  await run.runFor(90_000);
+  expect(calls - callsBefore).toBeLessThanOrEqual(30);
+  expect(Number(run.server.database.lastZxid - zxidBefore)).toBeLessThan(4 * (calls - callsBefore));
 });
 
 it('another client takes a message at once, although the one that has failed at it pauses', async () => {
