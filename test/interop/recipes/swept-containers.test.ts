@@ -175,17 +175,16 @@ describe.skipIf(missing !== undefined)("across the server's sweeps", () => {
     it("Java's consumer finds the folder of the locks", async () => {
       const path = newPath();
       await all[0].ensurePath(path);
-      const { compete, close } = startConsumers(all.slice(0, count), path, DistributedQueue);
-      // Consumers begin to watch a moment after their start.
-      await untilSweep().then(untilSweep);
+      const { compete, close } = startConsumers(all.slice(0, count), path, DistributedDelayQueue, Date.now);
+      await using producer = new DistributedDelayQueue(all[0], path, { serializer: string });
       await compete();
-      await untilRestored(`${path}-locks`);
-      await java.open('consumer', path);
-      await compete();
-      await untilRestored(`${path}-locks`);
+      for (let round = 0; round < 3; round++) {
+        await untilRestored(`${path}-locks`);
+        if (round === 0) await java.open('consumer', path);
+        // Java's plain queue knows no due times, so only that tries to lock this item.
+        await Promise.all([producer.put('for Java', Date.now() + 3_600_000), java.use(path)]);
+      }
       await close();
-      await using producer = new DistributedQueue(all[0], path, { serializer: string });
-      await Promise.all([producer.put('for Java'), java.use(path)]);
     });
 
     it.each(['queue', 'errorPath'])("Java's consumer follows the %s if it was made with ensurePath", async (role) => {

@@ -1,5 +1,5 @@
 /** Running consumers create the queue's folders again, which Java's queues do only at their start. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { OPEN_ACL, Permission } from 'zookeeper-client-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
@@ -27,7 +27,7 @@ async function expectRestored(run: ClientWorld, cause: () => Promise<void>): Pro
 }
 
 describe.each(['LATEST', 'ZOOKEEPER_3_5'] as const)('with the compatibility %s', (servers) => {
-  it.each([1, 3])('%i consumers restore both folders after each sweep, until they are closed', async (count) => {
+  it.each([1, 3])("%i consumers restore both folders after each sweep, and leave only the queue's", async (count) => {
     const run = await connected();
     const queues = (await moreClients(run, count, servers)).map((client) => newQueue(client));
     await run.perform(() => queues.map(({ queue }) => queue.onMessage(() => undefined)));
@@ -35,18 +35,30 @@ describe.each(['LATEST', 'ZOOKEEPER_3_5'] as const)('with the compatibility %s',
       await use(run);
       await expectRestored(run, () => run.runFor(SWEEP_MS));
     }
-    await use(run);
+    const [restored] = czxidsOf(run);
     await run.perform(() => Promise.all(queues.map(({ queue }) => queue.close())));
     await run.runFor(SWEEP_MS);
-    expect([czxidsOf(run), queues.flatMap(({ errors }) => errors)]).toEqual([[undefined, undefined], []]);
+    expect([czxidsOf(run), queues.flatMap(({ errors }) => errors)]).toEqual([[restored, undefined], []]);
   });
+});
+
+it('a consumer watches no folder before its first item, nor if it ends within a second of that', async () => {
+  const run = await connected();
+  const checkExists = vi.spyOn(run.client, 'checkExists');
+  const { queue } = newQueue(run.client);
+  const consumer = await run.perform(() => queue.onMessage(() => undefined));
+  await run.runFor(SWEEP_MS);
+  await use(run);
+  await run.perform(() => consumer.close());
+  await run.runFor(SWEEP_MS);
+  expect([checkExists.mock.calls, czxidsOf(run)]).toEqual([[], [undefined, undefined]]);
 });
 
 it('a consumer restores what was swept while it had no session', async () => {
   const run = await connected();
   await run.perform(() => void newQueue(run.client).queue.onMessage(() => undefined));
   await use(run);
-  await run.runFor(500);
+  await run.runFor(1_500);
   await expectRestored(run, async () => {
     run.wire.refuses = true;
     run.wire.breakAll();

@@ -224,9 +224,9 @@ async function runSweeps(life: Life): Promise<Marks> {
   const jobs = new Jobs(run);
   const isMissing = (path: string) => run.server.database.tree.find(path) === undefined;
   const isGone = () => run.isWorking && isMissing(JOBS);
-  // Without faults, each consumer has seen the folder of the locks.
   const areLocksGone = () => run.isWorking && jobs.delivered.size > 0 && isMissing(`${JOBS}-locks`);
-  if (isCalm) run.harm.awaits('a folder', { isDue: () => isGone() || areLocksGone(), withinMs: 300 });
+  // A consumer begins to watch a second after it has seen its first item.
+  if (isCalm) run.harm.awaits('a folder', { isDue: () => isGone() || areLocksGone(), withinMs: 1_200 });
   else run.awaits("the queue's folder", isGone);
   let hadFolder = false;
   run.afterEachTransaction(() => {
