@@ -145,6 +145,19 @@ it("ten workers write little more than each call's lock and requeue for one bad 
   expect(Number(run.server.database.lastZxid - zxidBefore)).toBeLessThan(4 * (calls - callsBefore));
 });
 
+it('a backlog of good messages needs no further reads beside a message that pauses', async () => {
+  const { run, queue, done } = await consuming({ kind: 'priority', values: ['bad'] });
+  const requestsFor100 = async () => {
+    const [before, count] = [run.wire.messages.request, done().length + 100];
+    await run.perform(() => Promise.all(numbers(100).map((value) => queue.put(value, -1))));
+    await run.runUntil(() => done().length === count, 5_000);
+    return run.wire.messages.request - before;
+  };
+  const atFirst = await requestsFor100();
+  await run.runFor(60_000);
+  expect(await requestsFor100()).toBeLessThan(atFirst + 20);
+});
+
 it('another client takes a message at once, although the one that has failed at it pauses', async () => {
   const { run } = await consuming({ kind: 'plain', values: ['bad'] });
   await run.runFor(60_000);

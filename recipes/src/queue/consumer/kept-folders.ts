@@ -3,7 +3,8 @@
  * queues make sure of them only at their start. After that, a put or a lock fails in silence.
  *
  * The server keeps a container that has had no child. So the queue's folder outlasts the consumer, and Java's puts
- * wait there for the next one. The folder of the locks is left to the next sweep.
+ * wait there for the next one. The folder of the locks is left to the next sweep if the consumer ends before its client,
+ * as those of short-lived queues do.
  */
 import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
