@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- recipes`: the four uses beside Java Curator on Apache's server. `recipes-process.ts` and
  * `FourUses.java` do the same, and print a figure for each row. They take turns, each in a new process with eight
- * sessions, and warm up first. Both servers sync every write. A round takes about a minute.
+ * sessions, and warm up first. Both servers sync every write. A round takes about two minutes.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
