@@ -125,7 +125,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'folder index internal tls',
   ],
   client: [
-    'async-scopes channels churn-map connection-state errors failure get-or-create limits listener-list name-suggestions',
+    'async-scopes channels churn-map connection-state errors failure fifo-map get-or-create limits listener-list name-suggestions',
     'check-methods failure-table',
     'call-site deserialization-error logger on-abort retry usage-warnings',
     'failure-line',
