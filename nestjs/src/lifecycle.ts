@@ -11,7 +11,7 @@
 import type { InjectionToken } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { type CuratorFramework, hasCode, IllegalStateError } from 'zookeeper-client-ts';
-import { closeAtExit, JOBS_MS, outlastProcess, workloadOf } from 'zookeeper-client-ts/internal';
+import { announceKill, closeAtExit, JOBS_MS, outlastProcess, workloadOf } from 'zookeeper-client-ts/internal';
 import type { LeaderHandle } from 'zookeeper-recipes-ts';
 import { findDecorated } from './discovery.ts';
 import type { CuratorModuleOptions } from './options.ts';
@@ -81,8 +81,10 @@ export class ClientHooks {
     client.on('lifecycle', () => (client.lifecycle === 'STOPPED' ? undo() : undefined));
   }
 
-  async onApplicationShutdown(): Promise<void> {
+  /** @param signal if there is one, Nest ends the process with it after this hook */
+  async onApplicationShutdown(signal?: string): Promise<void> {
     await this.#client.drain();
     await this.#client.close();
+    if (signal !== undefined) announceKill();
   }
 }

@@ -8,6 +8,7 @@ import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { toError } from 'zookeeper-protocol-ts';
 import { OWN_VERSION } from 'zookeeper-protocol-ts/internal';
+import { announceKill } from '../exit/before-kill.ts';
 import { configure } from './client-configuration.ts';
 import { ClientProperties } from './client-properties.ts';
 import type { Command, Commands } from './commands/command.ts';
@@ -32,7 +33,10 @@ export async function main(words: readonly string[], extra: Commands = {}): Prom
   const exitCode = await run(invocation, terminal, extra);
   // On exit Node resets the terminal, and crashes if it is gone. Ending by signal skips the reset.
   const isHungUp = terminal.isGone || (terminal.isThere && exitCode === 128 + constants.signals.SIGHUP);
-  if (isHungUp && process.platform !== 'win32') process.kill(process.pid, 'SIGHUP');
+  if (isHungUp && process.platform !== 'win32') {
+    announceKill();
+    process.kill(process.pid, 'SIGHUP');
+  }
   return terminal.hasLostOutput ? exitCode || ExitCode.FAILED : exitCode;
 }
 

@@ -9,9 +9,8 @@
  */
 import { createServer, type Server, type Socket } from 'node:net';
 import type { SessionId } from 'zookeeper-protocol-ts';
-import { RunFolder, type RunName, toSessionName } from 'zookeeper-protocol-ts/folder/internal';
+import { RunFolder, type RunName, toFolderPath, toSessionName } from 'zookeeper-protocol-ts/folder/internal';
 import { FolderError, hasCode } from '../errors.ts';
-import { toFolderPath } from './folder-string.ts';
 
 interface Sign {
   readonly run: RunFolder;

@@ -1,6 +1,7 @@
 /** Connects to the server of a folder. If nobody listens there, this process starts that server, if it may. */
 import { statSync } from 'node:fs';
 import type { Socket } from 'node:net';
+import { join } from 'node:path';
 import timers from 'node:timers';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
 import { RunFolder } from 'zookeeper-protocol-ts/folder/internal';
@@ -62,16 +63,25 @@ const REMEDIES: Readonly<Record<string, string>> = {
   EDQUOT: 'Free some space on its disk',
   EEXIST: 'A file is in its way: take another path',
   ENOTDIR: 'A file is in its way: take another path',
-  ERR_ACCESS_DENIED: 'Start Node with --allow-worker, and with --allow-fs-read and --allow-fs-write for the folder',
   FOLDER_IN_USE: 'Stop that server, or connect to its port',
 };
+
+const SEE_MANUAL = 'See "When a folder fails" in the manual';
+
+/** For Node's permission model. Without the star, a folder that is missing at the start would count as a file. */
+function howToPermit(folder: string): string {
+  const files = `"${join(folder, '*')}"`;
+  const net = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ' --allow-net' : '';
+  return `Start Node with --allow-worker${net} --allow-fs-read=${files} --allow-fs-write=${files}`;
+}
 
 /** @param problem an error, or a sentence about the folder */
 export function toFolderError(folder: string, problem: unknown): FolderError {
   if (hasCode<FolderError>(problem, 'FOLDER_UNUSABLE')) return problem;
   const intro = `the folder ${folder} can't be used`;
   if (typeof problem === 'string') return new FolderError(`${intro}: ${problem}`);
-  const remedy = REMEDIES[String(codeOf(problem))] ?? 'See "When a folder fails" in the manual';
+  const code = String(codeOf(problem));
+  const remedy = code === 'ERR_ACCESS_DENIED' ? howToPermit(folder) : (REMEDIES[code] ?? SEE_MANUAL);
   return new FolderError(`${intro}: ${toError(problem).message.replace(/\.$/, '')}. ${remedy}`, { cause: problem });
 }
 

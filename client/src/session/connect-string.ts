@@ -4,8 +4,8 @@
  * client's paths lie. `file:PATH[#/chroot]` names a folder instead.
  */
 import { type InvalidPathError, toError, validatePath } from 'zookeeper-protocol-ts';
+import { isFolder, splitFolderString, toFolderPath, toFolderString } from 'zookeeper-protocol-ts/folder/internal';
 import { InvalidConnectStringError } from '../errors.ts';
-import { isFolder, splitFolderString, toFolderPath, toFolderString } from '../folder/folder-string.ts';
 import { nameOfKind } from '../usage-warnings.ts';
 import type { HostAddress } from './transport.ts';
 

@@ -2,10 +2,10 @@
 import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
+import { isFolder } from 'zookeeper-protocol-ts/folder/internal';
 import { askingTransport } from '../asking-transport.ts';
 import { InvalidArgumentError, TlsError } from '../errors.ts';
 import { isPromise } from '../events/event-source.ts';
-import { isFolder } from '../folder/folder-string.ts';
 import { SocketConnection, simulatedPorts, tcpTransport } from '../session/tcp-transport.ts';
 import type { Connection, ConnectionHandler, Transport } from '../session/transport.ts';
 import { explainFailure, type Handshake } from './handshake-failure.ts';

@@ -19,7 +19,7 @@ import { startHost } from './start-host.ts';
  */
 export function embedded(folder: string | URL): string {
   const path = resolve(toPath(folder));
-  allowHosting(path, startHost);
+  allowHosting(path, () => startHost(path, 'program'));
   return toFolderString(path);
 }
 

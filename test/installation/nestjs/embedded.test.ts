@@ -2,6 +2,7 @@
 import { cp, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
+import { BUSY_WRITER, BusyWriter } from '../../support/embedded/busy-writer.fixture.ts';
 import { hostIn, LEADING, tokenIn } from '../../support/manual/first-program.fixture.ts';
 import { startProgram } from '../../support/process/program.fixture.ts';
 import { run, write } from '../../support/process/user.fixture.ts';
@@ -65,6 +66,21 @@ describe.for(inject('nestProjects'))('Nest $major in a folder', (project) => {
     expect(await second.stop('SIGTERM')).toBe('SIGTERM');
     return elapsedMs;
   }
+
+  it('fails no write of another process when its host shuts down', async () => {
+    const cwd = await write(await mkdtemp(join(home, 'run-')), { 'writer.mjs': BUSY_WRITER });
+    const start = () => startProgram(process.execPath, ['../dist/main.mjs', '{}'], { cwd });
+    const writing = startProgram(process.execPath, ['writer.mjs', 'file:./data'], { cwd });
+    const writer = new BusyWriter(cwd, () => writing.stdout);
+    for (let round = 0; round < 20; round++) {
+      const host = start();
+      await host.prints('started');
+      await writer.untilBusy();
+      expect(await host.stop('SIGTERM')).toBe('SIGTERM');
+    }
+    start();
+    await writer.expectNoRepeat();
+  });
 
   describe.for(['the leader', 'another process'])('that %s hosts', (host) => {
     it('replaces a killed leader without waiting for its session', async () => {

@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'vitest';
+import { Caller } from '../../support/console/console.fixture.ts';
 import { isSkipped } from '../../support/process/needed-programs.fixture.ts';
 import { connecting, HOLDING, usePlaces } from './folder.fixture.ts';
 
@@ -158,10 +159,12 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
         });
 
         it.concurrent('lets root connect, but not host', async (test) => {
-          const { start, startUntil, data } = ownedPlace(test);
+          const { start, startUntil, command, data } = ownedPlace(test);
           mkdirSync(data);
           chownSync(data, 1001, 1001);
-          await start(connecting('{ timeoutMs: 1000 }')).prints(/CONNECTION_LOSS.*only the user 1001 may/);
+          await command('zkcli', '-server', 'file:./data', '-timeout', '1000', 'ls', '/').prints(
+            'only the user 1001 may',
+          );
           const host = await startUntil('connected', asUser(1001) + CONNECT);
           const root = await startUntil('holds', connecting('{ sessionTimeoutMs: 3_600_000 }') + HOLDING);
           const waiter = await startUntil('asked', asUser(1001) + CONNECT + HOLDING);
@@ -173,6 +176,22 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
             statSync(join(data, name)),
           );
           test.expect(files.filter((file) => file.uid !== 1001 && !file.isSocket())).toEqual([]);
+        });
+
+        it.concurrent("is taken by root's program while it is unused, and not by zkconsole", async (test) => {
+          const { start, startUntil, command, data } = ownedPlace(test);
+          mkdirSync(data);
+          chownSync(data, 1001, 1001);
+          const web = command('zkconsole', 'file:./data', '--port', '0');
+          await web.prints(/token=\w+/);
+          const caller = new Caller(/http\S+/.exec(web.stdout + web.stderr)?.[0] ?? '');
+          await test.expect.poll(() => caller.read('/zookeeper')).toContain('only the user 1001 may');
+          await web.stop();
+          test.expect(readdirSync(data)).toEqual([]);
+          await (await startUntil('connected', CONNECT)).stop('SIGKILL');
+          await expectRefusal(test, start(asUser(1001) + CONNECT), data, 'Run this process as its owner');
+          execFileSync('chown', ['-R', '1001:1001', data]);
+          await startUntil('connected', asUser(1001) + CONNECT);
         });
 
         function mount(test, folder: string, words: readonly string[]): void {
@@ -208,6 +227,7 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
           const reader = await startUntil('found', `${CONNECT} console.log('found ' + await client.getChildren('/'));`);
           const written = writer.stdout.match(/(?<=wrote )\d+/g)?.map((n) => `n${n}`) ?? [];
           test.expect(reader.stdout.split(/[\s,]/)).toEqual(test.expect.arrayContaining(written));
+          test.expect(readFileSync(join(data, '.gitignore'), 'utf8')).toContain('/run/');
         });
       },
     );

@@ -1,0 +1,25 @@
+import { Socket } from 'node:net';
+import { codeOf } from 'zookeeper-protocol-ts';
+
+type Written = (error?: Error | null) => void;
+
+/** What Linux, macOS and Windows say when the other end is closed. */
+const GONE: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET', 'ENOTCONN', 'EOF']);
+
+/**
+ * The last replies of a host may still be unread when a write finds it gone. Node would drop them with the socket, and
+ * the client would repeat writes that were applied. So only the reading side reports the end, after the last byte.
+ */
+export class FolderSocket extends Socket {
+  override _write(bytes: unknown, encoding: BufferEncoding, done: Written): void {
+    super._write(bytes, encoding, unlessGone(done));
+  }
+
+  override _writev(chunks: { chunk: unknown; encoding: BufferEncoding }[], done: Written): void {
+    super._writev?.(chunks, unlessGone(done));
+  }
+}
+
+function unlessGone(done: Written): Written {
+  return (error) => done(GONE.has(codeOf(error)) ? null : error);
+}

@@ -1,0 +1,59 @@
+/** Folders in other runtimes, and under Node's permission model. */
+import { mkdir, mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, inject, it } from 'vitest';
+import { BUSY_WRITER, BusyWriter, hostThat } from '../support/embedded/busy-writer.fixture.ts';
+import { startProgram } from '../support/process/program.fixture.ts';
+import { run, write } from '../support/process/user.fixture.ts';
+import { nodeFolder } from './nodes.fixture.ts';
+
+const folder = inject('folder');
+const binary = (name: string): string => join(folder, 'node_modules/.bin', name);
+const env = { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' };
+
+/** Deno gets the flags that the guide names. */
+const DENO = ['run', '--allow-net', '--allow-env', '--allow-read', '--allow-write', '--allow-sys'];
+
+describe.for([
+  ['bun', []],
+  ['deno', DENO],
+] as const)('%s', ([name, flags]) => {
+  it.for(['await client.close()', 'process.exit()'])('hosts a folder, and fails no write at %s', async (end) => {
+    const files = { 'writer.mjs': BUSY_WRITER, 'host.mjs': hostThat(end) };
+    const cwd = await write(await mkdtemp(join(folder, `${name}-`)), files);
+    const start = (...words: string[]) => startProgram(binary(name), [...flags, ...words], { cwd, env });
+    const writing = start('writer.mjs', 'file:./data');
+    const writer = new BusyWriter(cwd, () => writing.stdout + writing.stderr);
+    for (let round = 0; round < 20; round++) {
+      const host = start('host.mjs');
+      await host.prints('connected');
+      await writer.untilBusy();
+      writer.askForEnd();
+      expect([await host.exited, host.stderr]).toEqual([0, '']);
+    }
+    start('host.mjs');
+    await writer.expectNoRepeat();
+  });
+});
+
+const OPENS = `
+import { connect } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
+const client = await connect(embedded('./state/data')).catch((error) => process.exit(console.log(error.message)));
+await client.close();
+console.log('opened');
+`;
+
+describe.for([20, 22, 24, 26])("under the permission model of Node %d, the error's flags open", (version) => {
+  it.for(['a missing folder', 'an empty one'])('%s', async (state, context) => {
+    const node = join(nodeFolder(version, context), 'node');
+    const cwd = await write(await mkdtemp(join(folder, 'permission-')), { 'main.mjs': OPENS });
+    if (state === 'an empty one') await mkdir(join(cwd, 'state/data'), { recursive: true });
+    const code = [join(folder, 'node_modules'), join(folder, 'package.json'), join(cwd, 'main.mjs')];
+    const model = version === 20 ? '--experimental-permission' : '--permission';
+    const flags = ['--no-warnings', model, ...code.map((path) => `--allow-fs-read=${path}`)];
+    const advice = /Start Node with (.*)/.exec(await run(node, [...flags, 'main.mjs'], { cwd }))?.[1];
+    const advised = advice?.replaceAll('"', '').split(' ') ?? expect.unreachable('there is no advice');
+    expect(await run(node, [...flags, ...advised, 'main.mjs'], { cwd })).toBe('opened\n');
+  });
+});
