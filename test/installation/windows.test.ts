@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, it } from 'vitest';
+import { BUSY_WRITER, BusyWriter, hostThat } from '../support/embedded/busy-writer.fixture.ts';
 import {
   expectAtOnce,
   FIRST_PROGRAM,
@@ -71,6 +72,29 @@ describe.skipIf(lacksWine)('on Windows', () => {
 
     await wine.run('cd two', 'npx zkcli -server file:./data set /config/greeting "hello, Windows"');
     await expect.poll(second).toMatch(/^greeting: hello, Windows$/m);
+  });
+
+  it("the end of a folder's host fails no write of another process, and a backup of the busy folder restores", async () => {
+    const cwd = await write(join(wine.project, 'busy'), {
+      'writer.mjs': BUSY_WRITER,
+      'close.mjs': hostThat('await client.close()'),
+      'exit.mjs': hostThat('process.exit()'),
+    });
+    const writer = new BusyWriter(cwd, await wine.follow(['cd busy', 'node writer.mjs file:./data']));
+    for (let round = 0; round < 20; round++) {
+      const host = await wine.follow(
+        ['cd busy', `node ${round % 2 ? 'close' : 'exit'}.mjs`, 'echo ended'],
+        /connected/,
+      );
+      await writer.untilBusy();
+      writer.askForEnd();
+      await expect.poll(host).toBe('connected\nended\n');
+    }
+    await wine.start(['cd busy', 'node close.mjs'], /connected/);
+    const saved = /saved (\S+):/.exec(await wine.run('cd busy', 'npx zkserver backup --to backups file:./data'))?.[1];
+    await writer.expectNoRepeat();
+    await wine.run('cd busy', `npx zkserver recover --from ${saved} --data-dir copy`);
+    expect(await wine.run('cd busy', 'npx zkcli -server file:./copy get /counter')).toMatch(/^x$/m);
   });
 
   it('zkcli hosts a folder, and finds there what it wrote before', async () => {

@@ -26,6 +26,7 @@ import { type ConfigSource, ENVIRONMENT, readConfig, readZooCfg } from './zoo-cf
 const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print-cmd|version} [zoo.cfg]
        zkserver setup [--out FOLDER] [--client NAME]... HOST...
        zkserver backup --to FOLDER --login FILE [--keep COUNT] [zoo.cfg]
+       zkserver backup --to FOLDER [--keep COUNT] file:DATA
        zkserver initialize [--configfile=zoo.cfg] [--myid=N] [--force]
        zkserver cleanup [--configfile=zoo.cfg | dataLogDir [snapDir]] -n COUNT
        zkserver recover [--from BACKUP] [--accept-loss] [--members LIST] [--token-floor N] [zoo.cfg]
@@ -35,7 +36,7 @@ const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print
   status            asks the server for its mode
   print-cmd         prints what start runs
   setup             writes the files of a secured ensemble; a second run renews its certificates
-  backup            saves and checks a backup of a running server, and removes the old ones
+  backup            saves and checks a backup of a running server or of a folder, and removes the old ones
   initialize        prepares the folders of a new server; --force deletes the data in them
   cleanup           keeps the newest COUNT snapshots and their logs, and removes the older ones
   recover           makes a new ensemble of a stopped server's data, or of a backup
