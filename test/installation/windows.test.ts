@@ -97,6 +97,23 @@ describe.skipIf(lacksWine)('on Windows', () => {
     expect(await wine.run('cd busy', 'npx zkcli -server file:./copy get /counter')).toMatch(/^x$/m);
   });
 
+  it('a host starts although another process has its address open for a while', async () => {
+    await write(join(wine.project, 'held'), {
+      'main.mjs': `
+import { closeSync, mkdirSync, openSync, writeFileSync, existsSync } from 'node:fs';
+import { connect } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
+mkdirSync('data/run', { recursive: true });
+writeFileSync('data/run/server', String.raw\`\\\\.\\pipe\\curator-ts-gone\`);
+const held = openSync('data/run/server');
+const connecting = connect(embedded('./data'), { timeoutMs: 60_000 });
+while (!existsSync('data/run/server.new')) await new Promise((resolve) => setTimeout(resolve, 5));
+setTimeout(() => closeSync(held), 200);
+await (await connecting).close();`,
+    });
+    expect(await wine.run('cd held', 'node main.mjs')).not.toContain('EPERM');
+  });
+
   it('zkcli hosts a folder, and finds there what it wrote before', async () => {
     await wine.run('npx zkcli -server file:./alone create /greeting "hello, Windows"');
     expect(await wine.run('npx zkcli -server "file:C:\\my project\\alone" get /greeting')).toContain('hello, Windows');

@@ -1,4 +1,5 @@
 /** The entry point `zookeeper-protocol-ts/folder/internal`: how clients and a host meet in a folder. Any version may change it. */
 export { isFolder, splitFolderString, toFolderPath, toFolderString } from './folder-string.ts';
+export { patiently } from './held-files.ts';
 export { RunFolder, type RunName, sessionOf, toSessionName } from './run-folder.ts';
 export { withShortPath } from './short-path.ts';

@@ -20,8 +20,10 @@ import { once } from 'node:events';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type Server, Socket } from 'node:net';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { type SessionId, toSessionId } from '../ids.ts';
-import { codeOf } from '../thrown.ts';
+import { codeOf, toError } from '../thrown.ts';
+import { patiently } from './held-files.ts';
 import { withShortPath } from './short-path.ts';
 
 type SessionName = `${'session' | 'absent'}-${string}`;
@@ -80,8 +82,16 @@ export class RunFolder {
     } else {
       await withShortPath(this.path, `${name}.new`, listen);
     }
-    if (isWanted()) renameSync(unnamed, this.pathOf(name));
-    else rmSync(unnamed, { force: true });
+    // On Windows, the processes that wait for a host read the former file again and again.
+    await promisify(patiently)((done) => {
+      try {
+        if (isWanted()) renameSync(unnamed, this.pathOf(name));
+        else rmSync(unnamed, { force: true });
+      } catch (error) {
+        return done(toError(error));
+      }
+      done(null);
+    });
   }
 
   /**

@@ -1,11 +1,11 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { codeOf, toError } from 'zookeeper-protocol-ts';
+import { patiently } from 'zookeeper-protocol-ts/folder/internal';
 import type { Disk, DiskFile, Done, Space } from '../ports.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { DATA_FILE_MODE, DATA_FOLDER_MODE } from './file-modes.ts';
 import { WatchedPath } from './health/watched-path.ts';
-import { whenNotHeld } from './held-files.ts';
 import { isRegularFile } from './lock/pid-file.ts';
 import { countBuffered } from './spent-buffers.ts';
 import { nextTick, setImmediate } from './time/real-timers.ts';
@@ -156,10 +156,6 @@ function openDescriptor(path: string, mode: number, use: 'read' | undefined): nu
     throw error;
   }
 }
-
-/** Only Windows refuses to rename or remove a file that another process has open. */
-const patiently =
-  process.platform === 'win32' ? whenNotHeld : (operation: (done: Done) => void, done: Done): void => operation(done);
 
 /** Error codes of systems that can't sync a folder, such as Windows. They keep its entries consistent themselves. */
 const NO_FOLDER_SYNC: ReadonlySet<unknown> = new Set([

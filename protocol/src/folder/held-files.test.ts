@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { Done } from '../ports.ts';
 import { whenNotHeld } from './held-files.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -10,7 +9,7 @@ const refusal = (code: string): Error => Object.assign(new Error(code), { code }
 /** Runs an operation that is refused with these codes, one after the other. */
 function outcomeOf(...codes: string[]): { readonly error: Error | null; readonly left: number } {
   const outcomes: (Error | null)[] = [];
-  const operation = (done: Done): void => {
+  const operation = (done): void => {
     const code = codes.shift();
     done(code === undefined ? null : refusal(code));
   };

@@ -1,10 +1,10 @@
-import type { Done, Millis } from '../ports.ts';
+type Done = (error: Error | null) => void;
 
 /** The error codes of Windows for a file that another process has open. */
 const HELD: ReadonlySet<unknown> = new Set(['EPERM', 'EACCES', 'EBUSY']);
 
 /** The first pause; each one is twice as long as the one before. */
-const PAUSE_MS: Millis = 10;
+const PAUSE_MS = 10;
 /** The retries take about 5 s in total. */
 const TRIES_MAX = 10;
 
@@ -19,3 +19,7 @@ export function whenNotHeld(operation: (done: Done) => void, done: Done, tries =
     setTimeout(() => whenNotHeld(operation, done, tries + 1), PAUSE_MS * 2 ** (tries - 1));
   });
 }
+
+/** Only Windows refuses to rename or remove a file that another process has open. */
+export const patiently: (operation: (done: Done) => void, done: Done) => void =
+  process.platform === 'win32' ? whenNotHeld : (operation, done) => operation(done);
