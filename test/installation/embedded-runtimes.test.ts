@@ -3,6 +3,7 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
 import { BUSY_WRITER, BusyWriter, hostThat } from '../support/embedded/busy-writer.fixture.ts';
+import { hostIn } from '../support/manual/first-program.fixture.ts';
 import { startProgram } from '../support/process/program.fixture.ts';
 import { run, write } from '../support/process/user.fixture.ts';
 import { nodeFolder } from './nodes.fixture.ts';
@@ -33,6 +34,21 @@ describe.for([
     }
     start('host.mjs');
     await writer.expectNoRepeat();
+  });
+
+  it("serves until the program's exit listeners have run", async () => {
+    const zkcli = [join(folder, 'node_modules/curator-ts/dist/zkcli.js'), '-server', 'file:./data', 'ls', '/'];
+    const listens = `const { execFileSync } = await import('node:child_process');
+    process.on('exit', () => execFileSync(...${JSON.stringify([process.execPath, zkcli])}))`;
+    const cwd = await write(await mkdtemp(join(folder, `${name}-`)), {
+      'host.mjs': hostThat('process.exit()', listens),
+      end: '',
+    });
+    const host = startProgram(binary(name), [...flags, ...(name === 'deno' ? ['--allow-run'] : []), 'host.mjs'], {
+      cwd,
+      env,
+    });
+    expect([await host.exited, hostIn(cwd)]).toEqual([0, host.pid]);
   });
 });
 

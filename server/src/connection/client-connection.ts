@@ -125,6 +125,8 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   isProbe = false;
   /** Whether its client wants to know that all members keep leases. See `pipeline/lease-promise.ts`. */
   asksForPromise = false;
+  /** @internal The reply to a write is among the bytes that the system has not taken yet. */
+  owesWriteReply = false;
 
   /** The client reads too slowly. Cleared when the stream drains. */
   #slow = false;
@@ -256,6 +258,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
 
   onDrain(): void {
     if (this.isClosed) return;
+    this.owesWriteReply = false;
     this.#countOutbound();
     if (!this.#slow) return;
     this.#slow = false;
