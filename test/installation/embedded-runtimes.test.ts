@@ -14,12 +14,13 @@ const env = { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' };
 
 /** Deno gets the flags that the guide names. */
 const DENO = ['run', '--allow-net', '--allow-env', '--allow-read', '--allow-write', '--allow-sys'];
+const ENDS = ['await client.close()', 'process.exit()'];
 
 describe.for([
   ['bun', []],
   ['deno', DENO],
 ] as const)('%s', ([name, flags]) => {
-  it.for(['await client.close()', 'process.exit()'])('hosts a folder, and fails no write at %s', async (end) => {
+  it.for(ENDS)('hosts a folder, and fails no write at %s', async (end) => {
     const files = { 'writer.mjs': BUSY_WRITER, 'host.mjs': hostThat(end) };
     const cwd = await write(await mkdtemp(join(folder, `${name}-`)), files);
     const start = (...words: string[]) => startProgram(binary(name), [...flags, ...words], { cwd, env });
@@ -36,12 +37,12 @@ describe.for([
     await writer.expectNoRepeat();
   });
 
-  it("serves until the program's exit listeners have run", async () => {
+  it.for(ENDS)("serves at %s until the program's exit listeners have run", async (end) => {
     const zkcli = [join(folder, 'node_modules/curator-ts/dist/zkcli.js'), '-server', 'file:./data', 'ls', '/'];
     const listens = `const { execFileSync } = await import('node:child_process');
     process.on('exit', () => execFileSync(...${JSON.stringify([process.execPath, zkcli])}))`;
     const cwd = await write(await mkdtemp(join(folder, `${name}-`)), {
-      'host.mjs': hostThat('process.exit()', listens),
+      'host.mjs': hostThat(end, listens),
       end: '',
     });
     const host = startProgram(binary(name), [...flags, ...(name === 'deno' ? ['--allow-run'] : []), 'host.mjs'], {

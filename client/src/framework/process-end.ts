@@ -1,7 +1,7 @@
 import { BEFORE_KILL } from '../exit/before-kill.ts';
 import { atLastMoment } from '../exit/last-moment.ts';
 import { FolderSocket } from '../folder/folder-socket.ts';
-import { sayGoodbyes } from './close-at-exit.ts';
+import { isBunOrDeno, sayGoodbyes } from './close-at-exit.ts';
 
 /**
  * Calls `run` when the process runs out of work, exits, dies of an error, or announces that it will kill itself. That is
@@ -10,8 +10,11 @@ import { sayGoodbyes } from './close-at-exit.ts';
  * @returns the undo
  */
 export function beforeProcessEnds(run: () => void): () => void {
-  // Promises go on after `exit` only in a process that has run out of work, and that has no last moment.
+  // In Node, promises go on after `exit` only if the process has run out of work. It has no last moment then.
   const onExit = (): void => void Promise.resolve().then(run);
+  // In Bun and Deno they don't. There, `run` becomes the last `exit` listener when the work is done.
+  const onIdle = (): void => void process.off('exit', run).on('exit', run);
+  if (isBunOrDeno()) process.on('beforeExit', onIdle);
   const undo = atLastMoment(() => {
     try {
       sayGoodbyes();
@@ -24,6 +27,6 @@ export function beforeProcessEnds(run: () => void): () => void {
   process.on('exit', onExit).on(BEFORE_KILL, run);
   return () => {
     undo();
-    process.off('exit', onExit).off(BEFORE_KILL, run);
+    process.off('exit', onExit).off('exit', run).off('beforeExit', onIdle).off(BEFORE_KILL, run);
   };
 }

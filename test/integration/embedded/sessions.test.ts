@@ -232,7 +232,8 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       console.log('closed');
       await sleep(600_000);`,
       );
-      await eventually(() => test.expect(readdirSync(data).sort()).toEqual(['run', 'session-secret', 'version-2']));
+      const lasting = ['.gitignore', 'run', 'session-secret', 'version-2'];
+      await eventually(() => test.expect(readdirSync(data).sort()).toEqual(lasting));
       test.expect(readdirSync(join(data, 'run')).filter((name) => name.includes('-'))).toEqual([]);
       process.kill(program.pid, 'SIGURG');
       await program.prints('kept');
