@@ -94,128 +94,134 @@ async function recoverFromMemory(server: ConfiguredServer, id?: number): Promise
   expect(await zkserver('recover', '--from', /saved (.*): /.exec(said)[1], server.zooCfg)).toMatch(/^0 /);
 }
 
-describe.skipIf(process.platform === 'win32')('a server alone (Windows moves no folder with an open file)', () => {
-  describe.each([
-    ['by default', []],
-    ['without syncs', ['forceSync=no']],
-    ['if each write begins a log', ['txnLogSizeLimitInKb=1']],
-  ])('%s', (_, settings) => {
-    it.each(Object.entries(OF_THE_LOG))('does not confirm the next write, if %s', async (_, lose) => {
-      const { server, client } = await serveAlone(SLOW_TICK, ...settings);
-      await client.setData('/before', Buffer.alloc(2000));
-      lose(server);
-      await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
-      expect(await readiness(server)).toContain(GONE);
-      await recoverFromMemory(server);
-      expect(await (await server.start()).names()).toEqual(['before']);
+describe.skipIf(process.platform === 'win32')(
+  'a server alone (Windows moves no folder with an open file)',
+  { tags: ['long'] },
+  () => {
+    describe.each([
+      ['by default', []],
+      ['without syncs', ['forceSync=no']],
+      ['if each write begins a log', ['txnLogSizeLimitInKb=1']],
+    ])('%s', (_, settings) => {
+      it.each(Object.entries(OF_THE_LOG))('does not confirm the next write, if %s', async (_, lose) => {
+        const { server, client } = await serveAlone(SLOW_TICK, ...settings);
+        await client.setData('/before', Buffer.alloc(2000));
+        lose(server);
+        await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
+        expect(await readiness(server)).toContain(GONE);
+        await recoverFromMemory(server);
+        expect(await (await server.start()).names()).toEqual(['before']);
+      });
     });
-  });
 
-  it('notices at its next log that a separate dataDir is deleted', async () => {
-    const { server, client } = await serveAlone('txnLogSizeLimitInKb=1');
-    remove(server.dataDir);
-    await client.create('/large', { data: Buffer.alloc(2000) });
-    await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
-    expect(server.lines.filter((line) => line.includes(GONE))).toHaveLength(1);
-    await recoverFromMemory(server);
-    expect(await (await server.start()).names()).toEqual(['before', 'large']);
-  });
+    it('notices at its next log that a separate dataDir is deleted', async () => {
+      const { server, client } = await serveAlone('txnLogSizeLimitInKb=1');
+      remove(server.dataDir);
+      await client.create('/large', { data: Buffer.alloc(2000) });
+      await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
+      expect(server.lines.filter((line) => line.includes(GONE))).toHaveLength(1);
+      await recoverFromMemory(server);
+      expect(await (await server.start()).names()).toEqual(['before', 'large']);
+    });
 
-  it('does not confirm its first write after a pause, if the log is replaced by a copy', async () => {
-    const { server, client } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
-    replaceLog(server);
-    await sleep(100);
-    await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
-  });
+    it('does not confirm its first write after a pause, if the log is replaced by a copy', async () => {
+      const { server, client } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
+      replaceLog(server);
+      await sleep(100);
+      await expect(client.create('/after')).rejects.toMatchObject({ name: 'ConnectionLossError' });
+    });
 
-  it('notices a replaced log although its disk is never idle, and keeps all that it has confirmed', async () => {
-    const { server, client } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
-    const confirmed: string[] = [];
-    replaceLog(server);
-    const write = async (writer: number) => {
-      for (let n = 0; ; n++) confirmed.push((await client.create(`/${writer}-${n}`)).path.slice(1));
-    };
-    await Promise.allSettled([1, 2, 3, 4].map(write));
-    await recoverFromMemory(server);
-    expect(await (await server.start()).names()).toEqual(expect.arrayContaining(['before', ...confirmed]));
-  });
+    it('notices a replaced log although its disk is never idle, and keeps all that it has confirmed', async () => {
+      const { server, client } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
+      const confirmed: string[] = [];
+      replaceLog(server);
+      const write = async (writer: number) => {
+        for (let n = 0; ; n++) confirmed.push((await client.create(`/${writer}-${n}`)).path.slice(1));
+      };
+      await Promise.allSettled([1, 2, 3, 4].map(write));
+      await recoverFromMemory(server);
+      expect(await (await server.start()).names()).toEqual(expect.arrayContaining(['before', ...confirmed]));
+    });
 
-  it('notices a copy in place of its folder before it has opened a log', async () => {
-    const { server } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
-    await server.start();
-    replaceWithCopy(server);
-    await untilStranded(server);
-  });
+    it('notices a copy in place of its folder before it has opened a log', async () => {
+      const { server } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
+      await server.start();
+      replaceWithCopy(server);
+      await untilStranded(server);
+    });
 
-  it('has lost no write and no session when its moved folder is put back', async () => {
-    const { server } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
-    await using client = new ZooKeeper({ connectString: server.running.connectString, sessionTimeoutMs: 60_000 });
-    await client.sync('/');
-    fs.renameSync(server.dataLogDir, `${server.dataLogDir}-moved`);
-    await untilStranded(server);
-    // Two connections were open, and their clients have asked for their sessions again.
-    await expect.poll(() => server.lines.filter((line) => line.includes('files are gone')).length).toBeGreaterThan(3);
-    await server.stop();
-    fs.renameSync(`${server.dataLogDir}-moved`, server.dataLogDir);
-    expect(await (await server.start()).names()).toEqual(['before']);
-    await expect.poll(() => client.sync('/').then(() => 'resumed', String)).toBe('resumed');
-  });
+    it('has lost no write and no session when its moved folder is put back', async () => {
+      const { server } = await serveAlone('tickTime=50', 'maxSessionTimeout=60000');
+      await using client = new ZooKeeper({ connectString: server.running.connectString, sessionTimeoutMs: 60_000 });
+      await client.sync('/');
+      fs.renameSync(server.dataLogDir, `${server.dataLogDir}-moved`);
+      await untilStranded(server);
+      // Two connections were open, and their clients have asked for their sessions again.
+      await expect.poll(() => server.lines.filter((line) => line.includes('files are gone')).length).toBeGreaterThan(3);
+      await server.stop();
+      fs.renameSync(`${server.dataLogDir}-moved`, server.dataLogDir);
+      expect(await (await server.start()).names()).toEqual(['before']);
+      await expect.poll(() => client.sync('/').then(() => 'resumed', String)).toBe('resumed');
+    });
 
-  it('says why to status, stays alive for probes, and refuses what needs its folder', async () => {
-    const { server } = await serveAlone('tickTime=50', '4lw.commands.whitelist=ruok');
-    loseData(server);
-    await untilStranded(server);
-    expect(await zkserver('status', server.zooCfg)).toMatch(new RegExp(`^1 .*serves no clients\\. \\S+ ${GONE}`, 's'));
-    expect(await text(connect(server.running.address).end('ruok'))).toBe('imok');
-    const ask = async (command, method) =>
-      (await fetch(`${server.adminUrl}/commands/${command}`, { ...AUTHORIZED, method })).status;
-    expect([await ask('ruok'), await ask('snapshot?streaming=false'), await ask('restore', 'POST')]).toEqual([
-      200, 503, 409,
-    ]);
-    expect((await fetch(`${server.adminUrl}/commands/snapshot`)).status).toBe(401);
-    expect(await Promise.race([server.running.failed, sleep(0, 'pending')])).toBe('pending');
-  });
+    it('says why to status, stays alive for probes, and refuses what needs its folder', async () => {
+      const { server } = await serveAlone('tickTime=50', '4lw.commands.whitelist=ruok');
+      loseData(server);
+      await untilStranded(server);
+      expect(await zkserver('status', server.zooCfg)).toMatch(
+        new RegExp(`^1 .*serves no clients\\. \\S+ ${GONE}`, 's'),
+      );
+      expect(await text(connect(server.running.address).end('ruok'))).toBe('imok');
+      const ask = async (command, method) =>
+        (await fetch(`${server.adminUrl}/commands/${command}`, { ...AUTHORIZED, method })).status;
+      expect([await ask('ruok'), await ask('snapshot?streaming=false'), await ask('restore', 'POST')]).toEqual([
+        200, 503, 409,
+      ]);
+      expect((await fetch(`${server.adminUrl}/commands/snapshot`)).status).toBe(401);
+      expect(await Promise.race([server.running.failed, sleep(0, 'pending')])).toBe('pending');
+    });
 
-  it('closes a silent connection, although it serves no more', { tags: ['long'] }, async () => {
-    const { server } = await serveAlone('tickTime=50');
-    loseData(server);
-    await untilStranded(server);
-    expect(await text(connect(server.running.address))).toBe('');
-  });
+    it('closes a silent connection, although it serves no more', { tags: ['long'] }, async () => {
+      const { server } = await serveAlone('tickTime=50');
+      loseData(server);
+      await untilStranded(server);
+      expect(await text(connect(server.running.address))).toBe('');
+    });
 
-  it('saves a tree of many slices, and daily backups of it push out no earlier one', async () => {
-    const { server, client } = await serveAlone(SLOW_TICK);
-    await backUp(server);
-    const values = Array.from({ length: 20 }, (_, n) => Buffer.alloc(50_000, n));
-    for (const [n, data] of values.entries()) await client.create(`/before/${n}`, { data });
-    loseData(server);
-    for (let day = 0; day < 3; day++) expect(await backUp(server, '2')).not.toContain('removed');
-    expect(fs.readdirSync(join(server.folder, 'backups'))).toHaveLength(2);
-    await recoverFromMemory(server);
-    const reader = await (await server.start()).connect();
-    for (const [n, data] of values.entries())
-      expect(data.equals((await reader.getData(`/before/${n}`)).data)).toBe(true);
-  });
+    it('saves a tree of many slices, and daily backups of it push out no earlier one', async () => {
+      const { server, client } = await serveAlone(SLOW_TICK);
+      await backUp(server);
+      const values = Array.from({ length: 20 }, (_, n) => Buffer.alloc(50_000, n));
+      for (const [n, data] of values.entries()) await client.create(`/before/${n}`, { data });
+      loseData(server);
+      for (let day = 0; day < 3; day++) expect(await backUp(server, '2')).not.toContain('removed');
+      expect(fs.readdirSync(join(server.folder, 'backups'))).toHaveLength(2);
+      await recoverFromMemory(server);
+      const reader = await (await server.start()).connect();
+      for (const [n, data] of values.entries())
+        expect(data.equals((await reader.getData(`/before/${n}`)).data)).toBe(true);
+    });
 
-  it.each<[string, (server: ConfiguredServer) => unknown]>([
-    ['its old logs are purged', ({ zooCfg }) => zkserver('cleanup', '-n', '3', `--configfile=${zooCfg}`)],
-    [
-      'its folder is moved behind a link',
-      ({ dataLogDir }) => {
-        fs.renameSync(dataLogDir, `${dataLogDir}-moved`);
-        fs.symlinkSync(`${dataLogDir}-moved`, dataLogDir);
-      },
-    ],
-    ['its log gets another name too', (server) => fs.linkSync(logsOf(server).at(-1), join(server.folder, 'link'))],
-  ])('goes on if %s', async (_, change) => {
-    const { server, client } = await serveAlone('tickTime=50', 'snapCount=4', 'maxSessionTimeout=60000');
-    for (let n = 0; n < 40; n++) await client.setData('/before', Buffer.from([n]));
-    await change(server);
-    await sleep(150);
-    await client.create('/after');
-    expect(await (await server.start()).names()).toEqual(['after', 'before']);
-  });
-});
+    it.each<[string, (server: ConfiguredServer) => unknown]>([
+      ['its old logs are purged', ({ zooCfg }) => zkserver('cleanup', '-n', '3', `--configfile=${zooCfg}`)],
+      [
+        'its folder is moved behind a link',
+        ({ dataLogDir }) => {
+          fs.renameSync(dataLogDir, `${dataLogDir}-moved`);
+          fs.symlinkSync(`${dataLogDir}-moved`, dataLogDir);
+        },
+      ],
+      ['its log gets another name too', (server) => fs.linkSync(logsOf(server).at(-1), join(server.folder, 'link'))],
+    ])('goes on if %s', async (_, change) => {
+      const { server, client } = await serveAlone('tickTime=50', 'snapCount=4', 'maxSessionTimeout=60000');
+      for (let n = 0; n < 40; n++) await client.setData('/before', Buffer.from([n]));
+      await change(server);
+      await sleep(150);
+      await client.create('/after');
+      expect(await (await server.start()).names()).toEqual(['after', 'before']);
+    });
+  },
+);
 
 describe('an ensemble', { tags: ['long'] }, () => {
   it.each(['leader', 'follower'])('goes on without its %s, whose folder is replaced by a copy', async (role) => {

@@ -39,7 +39,7 @@ it('every copy of the version is that of package.json, and the changelog has its
   expect(read('CHANGELOG.md')).toContain(`\n## ${version}\n`);
 });
 
-it('a release sets the version, runs both checks, packs, tags and keeps the tag', () => {
+it('a release sets the version, runs both checks, packs, tags and keeps the tag', { tags: ['long'] }, () => {
   const { cwd, sh } = newRepository();
   expect(sh('node package/release.js 90.0.0')).toMatchObject({
     status: 0,

@@ -79,7 +79,7 @@ async function linesOf(main, strike, options = {}): Promise<string[]> {
 const OVER = /: session 0x1 is over, or may be: nothing heard for \d+ ms, its timeout is 16000 ms.*/;
 const withoutOver = (lines: string[]) => lines.map((line) => line.replace(OVER, ': OVER'));
 
-describe.each(HOLDERS)('%s', (_name, hold, named) => {
+describe.each(HOLDERS)('%s', { tags: ['long'] }, (_name, hold, named) => {
   it('shares one line with its session after a freeze', async () => {
     const lines = await linesOf(hold, (a) => a.freeze(30_000));
     expect(withoutOver(lines)).toEqual([`lost the session and ${named}: OVER`]);

@@ -74,7 +74,7 @@ class Stage {
   }
 }
 
-describe('observerMasterPort', () => {
+describe('observerMasterPort', { tags: ['long'] }, () => {
   it('is off by default', async () => {
     expect((await new Stage().start([])).monitored('observer_master_id', 's4', 's5')).toEqual([3, 3]);
   });

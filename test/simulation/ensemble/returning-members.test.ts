@@ -94,7 +94,7 @@ async function recover(site: Installation, hosts: readonly string[]): Promise<vo
 describe.each([
   ['this version', TODAY],
   ['0.3.0', RELEASED],
-])('members that return with %s stay out', (_, returning) => {
+])('members that return with %s stay out', { tags: ['long'] }, (_, returning) => {
   it.each(Object.entries(STORIES))('%s', async (_, story) => {
     const { settings, sasl, hostOf = (machine: string) => machine, voters = 3, kept = ['s1'] } = story;
     const site = new Installation({ voters, settings: [...SETUP, ...settings], usesPromises: true });

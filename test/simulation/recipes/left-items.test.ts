@@ -125,7 +125,7 @@ async function setUp(kind, values = ['a', 'bad', 'b', 'c', 'd'], workMs = 200) {
   return { run, queue, lines, thrown, sleep, handle, supervise, peek, failed, outcome };
 }
 
-describe.each(KINDS)('%s', (_, kind) => {
+describe.each(KINDS)('%s', { tags: ['long'] }, (_, kind) => {
   it.each(WAYS)('only the bad one fails at the given limit, with %s', async (_, way) => {
     for (const limit of [kind.attempts(1), kind.attempts(2), { maxCrashes: 2 }])
       for (const count of [1, 5]) {

@@ -29,7 +29,7 @@ const LOCKS = {
   },
 };
 
-describe.each(Object.entries(LOCKS))('a drain, with %s,', (name, withLock) => {
+describe.each(Object.entries(LOCKS))('a drain, with %s,', { tags: ['long'] }, (name, withLock) => {
   async function service() {
     const staged = await stage();
     const { run, sleep } = staged;
