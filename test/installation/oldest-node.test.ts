@@ -125,6 +125,13 @@ const COMMANDS: Readonly<Record<string, Readonly<Record<string, Trial>>>> = {
       await serve(terminal);
       expect(await type('zkcli -server $CONNECT get /greeting')).toContain('hello');
     },
+    async backup({ type }) {
+      await type('zkcli -server file:./shared create /greeting hello');
+      await type('zkserver backup --to backups file:./shared');
+      // Beside a zoo.cfg, the flag would be refused.
+      await type('rm zoo.cfg; zkserver recover --from backups/backup-* --data-dir restored');
+      expect(await type('zkcli -server file:./restored get /greeting')).toContain('hello');
+    },
   },
   zkcli: {
     async 'create, get'(terminal) {

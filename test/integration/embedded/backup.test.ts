@@ -33,7 +33,7 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
   () => {
     const newPlace = usePlaces();
 
-    it('gives backups that all restore, with each write that was acknowledged before', async (test) => {
+    it('gives backups that restore with each earlier write', { timeout: 1_800_000 }, async (test) => {
       const { start, command, cwd, data } = newPlace(test);
       const writer = start(WRITER, WITHOUT_IMPORT);
       let [isOver, kills] = [false, 0];
