@@ -8,12 +8,12 @@
  * - give each order a number of its own
  * - write a report each midnight (UTC), once.
  *
- *     CONNECT=localhost:2181 PORT=8080 node examples/dist/gateway.js
+ *     PORT=8080 npx tsx node_modules/curator-ts/examples/gateway.ts
  *     curl localhost:8080                                                → {"number":"0","price":100,"currency":"EUR"}
- *     npx zkcli -server localhost:2181 create /shop/flags/discount       and it is 90
+ *     npx zkcli -server file:./data create /shop/flags/discount       and it is 90
  *
- * CONNECT is a ZooKeeper connect string; HOST and PORT are where it listens (127.0.0.1, any free port); PERIOD_MS is
- * the time between two reports (a day).
+ * CONNECT names servers in place of the folder ./data; HOST and PORT are where it listens (127.0.0.1, any free port);
+ * PERIOD_MS is the time between two reports (a day).
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -34,6 +34,7 @@ import {
   SharedCount,
   SharedValue,
 } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
 
 const stopped = new Promise((resolve) => {
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, resolve);
@@ -41,7 +42,7 @@ const stopped = new Promise((resolve) => {
 
 /** How long an order may wait. After that, the gateway asks its client to retry. */
 const timeoutMs = 5_000;
-await using client = await connect(process.env.CONNECT ?? 'localhost:2181', {
+await using client = await connect(process.env.CONNECT ?? embedded('./data'), {
   ...recommended,
   operationTimeoutMs: timeoutMs,
 });

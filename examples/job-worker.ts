@@ -2,14 +2,14 @@
  * A mail service on a job queue. Start as many workers as you need. On SIGTERM a worker finishes its jobs. If it
  * crashes or freezes, other workers get its jobs after the session timeout.
  *
- *     node examples/dist/job-worker.js                        # a worker
- *     node examples/dist/job-worker.js ann@example.org 500    # sends one mail in 500 ms, and prints the result
- *     node examples/dist/job-worker.js retry                  # gives the failed jobs new attempts
+ *     npx tsx node_modules/curator-ts/examples/job-worker.ts
  *
- * CONNECT is a ZooKeeper connect string.
+ * With the arguments `ann@example.org 500`, it sends one mail in 500 ms, and prints the result. With `retry`, it gives
+ * the failed jobs new attempts. CONNECT names servers in place of the folder ./data.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { closeOnSignals, connect, type Job, JobQueue, recommended, UnrecoverableError } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
 
 async function send({ id, data: to, attempt, signal }: Job<string>): Promise<string> {
   console.log(`begins ${id}, attempt ${attempt}`);
@@ -19,7 +19,7 @@ async function send({ id, data: to, attempt, signal }: Job<string>): Promise<str
 }
 
 const [command, delayMs = '0'] = process.argv.slice(2);
-const client = await connect(process.env.CONNECT ?? 'localhost:2181', recommended);
+const client = await connect(process.env.CONNECT ?? embedded('./data'), recommended);
 const mails = new JobQueue<string, string>(client, '/jobs/mail');
 if (command === undefined) {
   mails.work(send, { concurrency: 8, attempts: 5, timeoutMs: 30_000 });

@@ -4,21 +4,22 @@
  * znode is deleted, it uses its default.
  *
  *     npm install zod
- *     CONNECT=localhost:2181 node examples/dist/live-configuration.js
- *     npx zkcli -server localhost:2181 create /greeter
- *     npx zkcli -server localhost:2181 create /greeter/config '{"greeting":"good morning"}'
+ *     npx tsx node_modules/curator-ts/examples/live-configuration.ts
+ *     npx zkcli -server file:./data create /greeter
+ *     npx zkcli -server file:./data create /greeter/config '{"greeting":"good morning"}'
  *
- * CONNECT is a ZooKeeper connect string; PORT is where the service listens (any free port).
+ * CONNECT names servers in place of the folder ./data; PORT is where the service listens (any free port).
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { connect, model, recommended } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
 import { values$ } from 'curator-ts/rx';
 import { firstValueFrom, share, tap } from 'rxjs';
 import { z } from 'zod';
 
-await using client = await connect(process.env.CONNECT ?? 'localhost:2181', recommended);
+await using client = await connect(process.env.CONNECT ?? embedded('./data'), recommended);
 
 const Configuration = model('/greeter/config', z.object({ greeting: z.string() }));
 let configuration = { greeting: 'hello' };

@@ -2,8 +2,9 @@
  * Locks: three workers share one report. A mutex admits one at a time, and its fencing token stops a worker that has
  * lost the lock without noticing. The example ends with a semaphore and a multi lock.
  *
- *     node examples/dist/locks.js                               in the folder ./data
- *     CONNECT=localhost:2181 node examples/dist/locks.js        with your servers
+ *     npx tsx node_modules/curator-ts/examples/locks.ts
+ *
+ * It uses the folder ./data, unless CONNECT names your servers.
  */
 import {
   AcquireTimeoutError,

@@ -2,10 +2,10 @@
  * Elect a master: the classic first program with ZooKeeper and Curator. Start it several times, on one machine or on
  * many: one instance leads, the others wait, and when the leader dies or gives up, the next one takes over.
  *
- *     CONNECT=localhost:2181 node examples/dist/master-selector.js
+ *     npx tsx node_modules/curator-ts/examples/master-selector.ts
  *
- * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; HOLD_MS is for how long it leads
- * before it gives up by itself (5000).
+ * CONNECT names servers in place of the folder ./data; NAME is what this instance calls itself; HOLD_MS is for how long
+ * it leads before it gives up by itself (5000).
  */
 import {
   CreateMode,
@@ -14,8 +14,9 @@ import {
   LeaderSelector,
   UnknownContenderError,
 } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
 
-const connectString = process.env.CONNECT ?? 'localhost:2181';
+const connectString = process.env.CONNECT ?? embedded('./data');
 const name = process.env.NAME ?? `process ${process.pid}`;
 const holdMs = Number(process.env.HOLD_MS ?? 5000);
 

@@ -3,7 +3,7 @@
  * order into a queue, and books the orders under a lock. One trace follows an order from its HTTP request to the lock.
  *
  *     npm install pino prom-client @opentelemetry/api @opentelemetry/sdk-trace-node
- *     CONNECT=localhost:2181 PORT=8080 node examples/dist/monitored-service.js
+ *     PORT=8080 npx tsx node_modules/curator-ts/examples/monitored-service.ts
  *     curl -X POST localhost:8080/orders/17
  *     curl localhost:8080/metrics
  */
@@ -12,6 +12,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { hostname } from 'node:os';
 import { NodeTracerProvider, SimpleSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-node';
 import { connect, DistributedQueue, InterProcessMutex, LeaderLatch, pinoLogger, recommended, string } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
 import { collectSpans, tracedSerializer } from 'curator-ts/opentelemetry';
 import { collectMetrics } from 'curator-ts/prom-client';
 import { pino } from 'pino';
@@ -39,7 +40,7 @@ await using _tracing = { [Symbol.asyncDispose]: () => provider.shutdown() };
 
 collectSpans({ requireParentSpan: true });
 collectMetrics({ registry: register });
-await using client = await connect(process.env.CONNECT ?? 'localhost:2181', {
+await using client = await connect(process.env.CONNECT ?? embedded('./data'), {
   ...recommended,
   logger: pinoLogger(log),
   operationTimeoutMs: 10_000,

@@ -2,16 +2,17 @@
  * A service that others find by its name: gateway.ts does. Start as many as there is work for, in any order, and stop
  * them as you like.
  *
- *     CONNECT=localhost:2181 node examples/dist/price-service.js
+ *     npx tsx node_modules/curator-ts/examples/price-service.ts
  *
- * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; HOST and PORT are where others reach
- * it (127.0.0.1, any free port).
+ * CONNECT names servers in place of the folder ./data; NAME is what this instance calls itself; HOST and PORT are where
+ * others reach it (127.0.0.1, any free port).
  */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { connect, makeServiceInstance, recommended, ServiceDiscovery, UriSpec } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
 
 const stopped = new Promise((resolve) => {
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, resolve);
@@ -21,7 +22,7 @@ const address = process.env.HOST ?? '127.0.0.1';
 const http = createServer((_request, response) => response.end('100')).listen(Number(process.env.PORT ?? 0), address);
 await once(http, 'listening');
 
-await using client = await connect(process.env.CONNECT ?? 'localhost:2181', recommended);
+await using client = await connect(process.env.CONNECT ?? embedded('./data'), recommended);
 await using discovery = new ServiceDiscovery(client, '/shop/services').start();
 const instance = makeServiceInstance({
   name: 'prices',

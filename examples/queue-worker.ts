@@ -3,13 +3,14 @@
  * returns them to the queue if they take too long. If it crashes or freezes, other workers get its jobs after the
  * session timeout. No job is lost, but a job that had just finished may run again.
  *
- *     CONNECT=localhost:2181 node examples/dist/queue-worker.js
+ *     npx tsx node_modules/curator-ts/examples/queue-worker.ts
  *
- * CONNECT is a ZooKeeper connect string. Jobs are put by
- * `new DistributedQueue(client, '/jobs', { serializer: json() }).put({ id: 'a', workMs: 100 })`.
+ * CONNECT names servers in place of the folder ./data. Jobs are put by
+ * `new DistributedQueue(client, '/queues/work', { serializer: json() }).put({ id: 'a', workMs: 100 })`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, DistributedQueue, json, recommended } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
 
 interface Job {
   readonly id: string;
@@ -28,7 +29,7 @@ async function work({ id, workMs }: Job, signal: AbortSignal | undefined): Promi
   console.log(`has done ${id}`);
 }
 
-await using client = await connect(process.env.CONNECT ?? 'localhost:2181', {
+await using client = await connect(process.env.CONNECT ?? embedded('./data'), {
   ...recommended,
   operationTimeoutMs: 10_000,
 });
@@ -39,7 +40,10 @@ const stopped = new Promise((resolve) => {
 /** Service managers kill a process some time after SIGTERM: systemd after 90 s, Kubernetes after 30. */
 const FINISH_WITHIN_MS = 20_000;
 
-await using jobs = new DistributedQueue<Job>(client, '/jobs', { serializer: json<Job>(), errorPath: '/jobs-failed' });
+await using jobs = new DistributedQueue<Job>(client, '/queues/work', {
+  serializer: json<Job>(),
+  errorPath: '/queues/work-failed',
+});
 jobs.on('error', (error) => console.error(String(error)));
 jobs.onMessage((job, { held }) => work(job, held?.signal), { concurrency: 4, errorMode: 'reject' });
 console.log('waits for jobs');

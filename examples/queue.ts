@@ -3,8 +3,9 @@
  * others get those jobs, so none is lost. Jobs that it finished but did not acknowledge run twice: delivery is "at
  * least once".
  *
- *     node examples/dist/queue.js                               in the folder ./data
- *     CONNECT=localhost:2181 node examples/dist/queue.js        with your servers
+ *     npx tsx node_modules/curator-ts/examples/queue.ts
+ *
+ * It uses the folder ./data, unless CONNECT names your servers.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -49,10 +50,10 @@ async function work(): Promise<void> {
   }
 }
 
-/** This program, in another role. */
+/** This program, in another role. Node's own arguments load tsx there too. */
 function start(role: 'produce' | 'work', name: string) {
   const script = fileURLToPath(import.meta.url);
-  return spawn(process.execPath, [script, role, name], { stdio: ['ignore', 'pipe', 'inherit'] });
+  return spawn(process.execPath, [...process.execArgv, script, role, name], { stdio: ['ignore', 'pipe', 'inherit'] });
 }
 
 async function play(): Promise<void> {

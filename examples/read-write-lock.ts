@@ -2,8 +2,9 @@
  * A read-write lock: readers of a catalog work together, a writer works alone, and one that has written goes on as a
  * reader without letting another writer in between.
  *
- *     node examples/dist/read-write-lock.js                          in the folder ./data
- *     CONNECT=localhost:2181 node examples/dist/read-write-lock.js   with your servers
+ *     npx tsx node_modules/curator-ts/examples/read-write-lock.ts
+ *
+ * It uses the folder ./data, unless CONNECT names your servers.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, InterProcessReadWriteLock, LockUpgradeError, recommended } from 'curator-ts';

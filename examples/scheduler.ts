@@ -2,14 +2,15 @@
  * A scheduled job. Start it on several machines: one of them runs each tick, and the next one takes over when that one
  * stops, crashes or freezes. No run is left out, and no result is stored twice.
  *
- *     CONNECT=localhost:2181 node examples/dist/scheduler.js
+ *     npx tsx node_modules/curator-ts/examples/scheduler.ts
  *
- * CONNECT is a ZooKeeper connect string; NAME is what this instance calls itself; CRON says when the job runs (every
- * minute), in the zone TIME_ZONE (UTC).
+ * CONNECT names servers in place of the folder ./data; NAME is what this instance calls itself; CRON says when the job
+ * runs (every minute), in the zone TIME_ZONE (UTC).
  */
 import { connect, hasCode, recommended, schedule } from 'curator-ts';
+import { embedded } from 'curator-ts/embedded';
 
-const { CONNECT = 'localhost:2181', NAME = `process ${process.pid}`, CRON = '* * * * *', TIME_ZONE } = process.env;
+const { CONNECT = embedded('./data'), NAME = `process ${process.pid}`, CRON = '* * * * *', TIME_ZONE } = process.env;
 
 /** Its children store the results, one for each tick. */
 const RUNS = '/scheduler/runs';

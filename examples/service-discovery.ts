@@ -2,8 +2,9 @@
  * Service discovery: two processes offer a service, a third one uses it. The caller alternates between them, avoids one
  * that fails, and notices when they register, change or leave.
  *
- *     node examples/dist/service-discovery.js                               in the folder ./data
- *     CONNECT=localhost:2181 node examples/dist/service-discovery.js        with your servers
+ *     npx tsx node_modules/curator-ts/examples/service-discovery.ts
+ *
+ * It uses the folder ./data, unless CONNECT names your servers.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -2,7 +2,7 @@
  * Two more bugs that `simulate` finds; docs/guides/simulate.md has the first. Each "wrong" comment shows the mistake
  * that fails a test.
  *
- *     npx tsx --test simulated-bugs.ts        # in a project with "type": "module"
+ *     npx tsx node_modules/curator-ts/examples/simulated-bugs.ts
  *
  * For vitest, import `test` from 'vitest'. For jest, remove that import. Give each test a minute in both.
  */

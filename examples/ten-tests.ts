@@ -2,7 +2,7 @@
  * Ten tests for a lock, a leader or a queue. Each finds a mistake that services with ZooKeeper often make. Copy a test,
  * and call your own code instead of the function above it. Each "wrong" comment shows the mistake that fails a test.
  *
- *     npx tsx --test ten-tests.ts        # in a project with "type": "module"
+ *     npx tsx node_modules/curator-ts/examples/ten-tests.ts
  *
  * For vitest, import `afterEach`, `beforeEach` and `test` from 'vitest'. For jest, remove that import. The tests also
  * pass with fake timers.

@@ -1,6 +1,8 @@
 /**
  * Several writes that happen together or not at all: money moves from one znode to another. Two tellers work on the
  * same accounts at the same time; the versions ensure that neither overwrites what the other has done.
+ *
+ *     npx tsx node_modules/curator-ts/examples/transactions.ts
  */
 import { BadVersionError, type CuratorFramework, connect, recommended } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
@@ -27,7 +29,10 @@ const connectString = embedded('./data');
 await using alice = await connect(connectString, recommended);
 await using bob = await connect(connectString, recommended);
 
-// The same in Curator's builder style.
+// An earlier run has left these.
+for (const path of ['/ledger', '/savings', '/current']) await alice.delete(path, { children: true, quietly: true });
+
+// A transaction in Curator's builder style.
 await alice
   .transaction()
   .create()

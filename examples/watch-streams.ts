@@ -3,7 +3,7 @@
  * its own in this process stands in for an ensemble; `restart` cuts all connections, and what is written meanwhile is
  * found by the streams themselves.
  *
- * node examples/dist/watch-streams.js
+ * npx tsx node_modules/curator-ts/examples/watch-streams.ts
  */
 
 import { connect, recommended } from 'curator-ts';

@@ -200,7 +200,9 @@ it('the mail service prints results, retries failed jobs, and finishes its jobs 
 it('the queue workers do each job, and only those twice that a killed or frozen one had in hand', async () => {
   const IN_HAND_MAX = 4;
   const OUTAGE_MS = 1_000;
-  await using jobs = new DistributedQueue(client, '/jobs', { serializer: json<{ id: string; workMs: number }>() });
+  await using jobs = new DistributedQueue(client, '/queues/work', {
+    serializer: json<{ id: string; workMs: number }>(),
+  });
   let jobsPut = 0;
   const putJobs = () =>
     Promise.all(Array.from({ length: 30 }, () => jobs.put({ id: `job-${++jobsPut}`, workMs: 200 })));
@@ -209,7 +211,7 @@ it('the queue workers do each job, and only those twice that a killed or frozen 
   const done = (worker: Service) => worker.all(/^has done (.*)$/gm);
   const running = () => started.filter(({ process }) => !process.hasExited);
   const doneByAll = async () => (await Promise.all(started.map(done))).flat();
-  const remaining = async () => (await client.getChildren('/jobs')).length;
+  const remaining = async () => (await client.getChildren('/queues/work')).length;
   const finishAll = async () => {
     await expect.poll(remaining).toBe(0);
     expect(new Set(await doneByAll()).size).toBe(jobsPut);
@@ -270,9 +272,9 @@ it('the queue workers do each job, and only those twice that a killed or frozen 
   await putJobs();
   await expect.poll(async () => (await doneByAll()).length).toBeGreaterThan(doneBefore);
   expect(await Promise.all(running().map(({ process }) => process.end('SIGTERM')))).toEqual([0, 0, 0]);
-  expect((await client.checkExists('/jobs-locks'))?.numChildren ?? 0).toBe(0);
+  expect((await client.checkExists('/queues/work-locks'))?.numChildren ?? 0).toBe(0);
   expect((await doneByAll()).length - doneBefore + (await remaining())).toBe(60);
-  expect(await client.checkExists('/jobs-failed')).toBeUndefined();
+  expect(await client.checkExists('/queues/work-failed')).toBeUndefined();
 });
 
 it('the services with a live configuration apply the last good one, and go on with it in an outage', async () => {
