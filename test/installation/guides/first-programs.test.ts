@@ -1,4 +1,4 @@
-/** The first programs of the guides to the four main uses, as printed. Each has the same bad day, in three processes. */
+/** The first programs of the main guides that are services, as printed. Each has the same bad day, in three processes. */
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { beforeAll, expect, it } from 'vitest';
@@ -21,13 +21,11 @@ interface Use {
   cause?(reader: Reader, name: string): Promise<unknown>;
   /** Whether each process does it. */
   readonly isForAll?: true;
-  /** Work that runs at SIGTERM finishes, and prints this. The shutdown's time counts from then. */
-  readonly lastLine?: string;
 }
 
 const USES: Record<string, Use> = {
   leader: { line: () => 'sending invoices' },
-  locks: { line: () => 'importing with token', lastLine: 'imported' },
+
   jobs: {
     line: (name) => `sending to ${name}@`,
     async cause({ client }, name) {
@@ -80,12 +78,9 @@ async function badDay(use: Use, reader: Reader): Promise<void> {
 
   async function shutDown(instance: Instance): Promise<void> {
     const sessions = server.sessions.length;
-    const finishing = eventually(() => {
-      if (use.lastLine !== undefined) expect(instance.program.stdout.trim().split('\n').at(-1)).toBe(use.lastLine);
-      return performance.now();
-    });
-    const [finishedAt] = await Promise.all([finishing, instance.terminate()]);
-    expect(performance.now() - finishedAt).toBeLessThan(2_000);
+    const signalledAt = performance.now();
+    await instance.terminate();
+    expect(performance.now() - signalledAt).toBeLessThan(2_000);
     expect(server.sessions).toHaveLength(sessions - 1);
     alive.delete(instance);
   }

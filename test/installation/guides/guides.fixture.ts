@@ -113,8 +113,10 @@ export interface Reader {
   hasChildren(path: string, count: number): Promise<void>;
 }
 
+const ZKCLI = /^npx zkcli -server file:\.\/data/;
+
 /** A contender that waits for some seconds says for whom. That is no error. */
-const WAIT_NOTICE = /^zookeeper:recipe waiting at .*\n/gm;
+export const WAIT_NOTICE = /^zookeeper:recipe waiting at .*\n/gm;
 
 /** Runs a scenario. Afterwards no program may have a session, or have written anything but `stderr` to its error output. */
 export async function play(
@@ -163,8 +165,8 @@ export async function play(
     },
     async zkcli(line) {
       const command = block('sh').split('\n')[line] ?? '';
-      expect(command).toMatch(/^npx zkcli /);
-      await run('sh', ['-c', command.replace('npx zkcli', `npx --no -- zkcli -server ${server.connectString}`)], {
+      expect(command).toMatch(ZKCLI);
+      await run('sh', ['-c', command.replace(ZKCLI, `npx --no -- zkcli -server ${server.connectString}`)], {
         cwd: project,
       });
     },

@@ -56,19 +56,17 @@ const deployment = (works: string, feed?: (reader: Reader, round: number) => Pro
 
 /** A program is on the page of its name, unless it is listed here. */
 const PAGES: Record<string, string> = {
-  catalog: 'locks',
-  stream: 'jobs',
-  primes: 'jobs',
+  stream: 'job-streams',
+  primes: 'long-jobs',
   batches: 'batches-and-outbox',
   outbox: 'batches-and-outbox',
-  balancer: 'watching',
   shared: 'embedded',
 };
 const pageOf = (program: string): string => PAGES[program] ?? program;
 
 /** By the names of the programs, in the order of their pages. */
 const SCENARIOS: Record<string, readonly Scenario[]> = {
-  znodes: [
+  client: [
     {
       shows: 'prints what the page says, also when it runs again',
       async run({ finish, block }) {
@@ -109,7 +107,7 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         expect(second.program.stdout + third.program.stdout).not.toContain('leading with');
 
         await first.terminate();
-        expect(first.program.stdout).toContain('no longer leading');
+
         await second.program.prints('sending invoices');
         await second.crash();
         await third.program.prints('sending invoices');
@@ -158,19 +156,32 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
   ],
 
   locks: [
-    deployment('imported'),
     {
       shows: 'begins the second import when the first has ended',
       async run({ start }) {
-        const instances = [start(), start()];
-        const [one, two] = instances.map(({ program }) => program);
+        const [one, two] = [start().program, start().program];
         const hasBegun = ({ stdout }: Program) => stdout.includes('importing');
         const first = await eventually(() => [one, two].find(hasBegun) ?? expect.unreachable());
         const second = first === one ? two : one;
         await second.prints('importing');
         expect(first.stdout).toContain('imported');
-        await Promise.all(instances.map((instance) => instance.terminate()));
+        expect([await first.exited, await second.exited]).toEqual([0, 0]);
         expect(tokenOf(second)).toBeGreaterThan(tokenOf(first));
+      },
+    },
+    {
+      shows: 'passes the lock on after a throw and after kill -9, and keeps it through a restart of the server',
+      stderr: /^$|Error: planned failure/,
+      async run({ start, throwOnce, server }) {
+        await throwOnce();
+        expect(await start().program.exited).toBe(1);
+        const killed = start();
+        await killed.program.prints('importing');
+        await killed.crash();
+        const { program } = start();
+        await program.prints('importing');
+        await server.restart();
+        expect([await program.exited, program.stdout]).toEqual([0, expect.stringMatching(/\nimported\n$/)]);
       },
     },
     {
@@ -183,26 +194,8 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         await held.release();
         await holder.program.prints('importing');
         await holder.terminate();
-        expect(waiter.program.stdout).not.toContain('importing');
-      },
-    },
-  ],
-
-  catalog: [
-    {
-      shows: 'reads beside another reader, and lets a writer wait for both, and a later reader for the writer',
-      async run({ start, client, hasChildren }) {
-        const held = await new InterProcessReadWriteLock(client, '/locks/catalog').readLock.acquire();
-        const reader = start().program;
-        expect([await reader.exited, reader.stdout]).toEqual([0, 'reading\ndone\n']);
-        const writer = start('write').program;
-        await hasChildren('/locks/catalog', 2);
-        const later = start().program;
-        await hasChildren('/locks/catalog', 3);
-        expect(writer.stdout + later.stdout).toBe('');
-        await held.release();
-        await later.prints('reading');
-        expect([writer.stdout, await writer.exited, await later.exited]).toEqual(['writing\ndone\n', 0, 0]);
+        expect(waiter.program.stdout).toBe('');
+        expect(holder.program.stdout).toContain('imported');
       },
     },
   ],
@@ -376,23 +369,6 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         await client.setData('/routes/shop', '10.0.0.8');
         await program.prints('shop goes to 10.0.0.8');
         await terminate();
-      },
-    },
-  ],
-
-  balancer: [
-    {
-      shows: 'goes on after a plan has failed, and follows both znodes',
-      async run({ start, zkcli }) {
-        const { program, terminate } = start();
-        await program.prints('no plan');
-        await zkcli(0);
-        await zkcli(1);
-        await program.prints('balancing');
-        await zkcli(2);
-        await program.prints('paused');
-        await terminate();
-        expect(program.stdout).toBe('no plan: Error: there are no workers\nbalancing over a\npaused\n');
       },
     },
   ],

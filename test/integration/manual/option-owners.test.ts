@@ -21,19 +21,10 @@ describe('each option belongs to its class or function', () => {
   /** Whose options or calls the tables of a page list. */
   const OWNERS: Record<string, readonly string[]> = {
     'docs/guides/configuration.md': ['Model'],
-    'docs/guides/counters.md': ['DistributedAtomicLong'],
     'docs/guides/in-a-service.md': ['connect'],
-    'docs/guides/jobs.md': ['JobQueue'],
-    'docs/guides/locks.md': ['LockManager'],
-    'docs/guides/monitoring.md': ['collectMetrics', 'collectSpans'],
-    'docs/guides/nestjs.md': ['CuratorModuleOptions'],
-    'docs/guides/queues.md': ['DistributedQueue'],
     'docs/guides/schedules.md': ['schedule'],
-    'docs/guides/shards.md': ['shards'],
     'docs/guides/simulate.md': ['simulate', 'SimulatedWorld'],
     'docs/guides/testing.md': ['TestingServer'],
-    'docs/guides/watching.md': ['CuratorCache', 'TreeCache', 'WatchStreamOptions'],
-    'docs/guides/znodes.md': ['CuratorFramework'],
     'docs/reference/client.md': ['connect'],
   };
 

@@ -25,6 +25,9 @@ export const { compilerOptions: TUTORIAL_OPTIONS }: { compilerOptions: object } 
   blocksOf('json', readFileSync(join(root, 'docs/start/tutorial.md'), 'utf8')).join(''),
 );
 
+/** What the manual tells its reader to type, to run a file of `examples/`. */
+export const commandOf = (example: string): string => `npx tsx node_modules/curator-ts/examples/${example}`;
+
 export const proseOf = (page: string): string => readFileSync(join(root, page), 'utf8').replace(/^```.*?^```/gms, '');
 
 /** The rows of each table, its heading first. */

@@ -47,7 +47,7 @@ describe('each name exists in the sources', () => {
       'bufferTime',
       'bufferCount',
     ],
-    ...['preStop', 'authorityKeyIdentifier', 'disabledAlgorithms', 'choppedN'],
+    ...['preStop', 'authorityKeyIdentifier', 'disabledAlgorithms', 'choppedN', 'newState'],
   ]);
 
   /** Another test compares the settings that the server ignores with Apache's list. */
