@@ -4,7 +4,7 @@
  *
  *     npx tsx node_modules/curator-ts/examples/job-worker.ts
  *
- * With the arguments `ann@example.org 500`, it sends one mail in 500 ms, and prints the result. With `retry`, it gives
+ * With the arguments `kim@example.org 500`, it sends one mail in 500 ms, and prints the result. With `retry`, it gives
  * the failed jobs new attempts. CONNECT names servers in place of the folder ./data.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

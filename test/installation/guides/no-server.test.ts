@@ -1,12 +1,12 @@
 /** What a reader of the six main guides types, with the installed package, no server and no variable. */
-import { mkdtemp, readdir, readFile, symlink } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, readFile, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, inject, it } from 'vitest';
 import { blocksOf, fileOf, programsOf } from '../../support/manual/blocks.fixture.ts';
 import { withImports } from '../../support/manual/document-blocks.fixture.ts';
 import { commandOf } from '../../support/manual/pages.fixture.ts';
 import { startProgram } from '../../support/process/program.fixture.ts';
-import { run, write } from '../../support/process/user.fixture.ts';
+import { root, run, write } from '../../support/process/user.fixture.ts';
 import { WAIT_NOTICE } from './guides.fixture.ts';
 
 const folder = inject('folder');
@@ -19,7 +19,9 @@ const pages = Object.fromEntries(
 /** An empty project with these files. */
 async function openProject(files = {}) {
   const cwd = await mkdtemp(join(folder, 'reader-'));
-  await symlink(join(folder, 'node_modules'), join(cwd, 'node_modules'));
+  // The other packages are found above the project.
+  await cp(installed, join(cwd, 'node_modules/curator-ts'), { recursive: true });
+  await symlink(join(root, 'node_modules/prom-client'), join(cwd, 'node_modules/prom-client'));
   await write(cwd, files);
   const env = { CONNECT: undefined, npm_config_yes: 'false' };
   const programs = [];
@@ -50,7 +52,7 @@ describe('the first program runs', () => {
     },
     async locks({ type }, command) {
       for (const output of await Promise.all([type(command), type(command)]))
-        expect(output).toMatch(/^importing with token \d+\nimported\n$/);
+        expect(output.replace(WAIT_NOTICE, '')).toMatch(/^importing with token \d+\nimported\n$/);
     },
     async jobs({ start, type }, command) {
       start(command);
@@ -79,7 +81,7 @@ describe('the first program runs', () => {
 const fragments = GUIDES.flatMap((name) =>
   blocksOf('ts', pages[name])
     .filter((code) => fileOf(code) === undefined)
-    .map((code, index) => ({ name, index, code })),
+    .map((code, index) => ({ name, number: index + 2, code })),
 );
 
 /** A project whose `main.mts` is a block of code, with the client and the imports that it leaves to its reader. */
@@ -90,7 +92,7 @@ function projectOf(code) {
 }
 const fragmentWith = (text) => fragments.find(({ code }) => code.includes(text)).code;
 
-it.each(fragments)('the further block $index of $name.md runs', async ({ code }) => {
+it.each(fragments)('block $number of the guide $name runs', async ({ code }) => {
   const project = await projectOf(code);
   const [, firstLine = 'the end'] = /console\.log\(['`]([\w ]+)/.exec(code) ?? [];
   await project.start('npx tsx main.mts').prints(firstLine);
@@ -135,9 +137,10 @@ describe('the examples run by their commands, one after the other in one folder'
   const { start, type } = await openProject();
 
   it.each(examples.filter((name) => !(name in SERVICES)))(
-    '%s ends without an error, also the second time',
+    '%s ends without an error, whatever it has left in the folder before',
     async (name) => {
-      for (const _ of [1, 2]) expect(await type(commandOf(name))).not.toBe('');
+      const usesFolder = (await readFile(join(installed, 'examples', name), 'utf8')).includes('embedded(');
+      for (const _ of usesFolder ? [1, 2] : [1]) expect(await type(commandOf(name))).not.toBe('');
     },
   );
 
