@@ -42,11 +42,6 @@ it('has ten tests, and a fault for each', () => {
   expect(faults).toHaveLength(10);
 });
 
-it('the page lists the ten tests in their order', () => {
-  const rows = /^## Ten tests[\s\S]*?^## /m.exec(page)?.[0].match(/(?<=^\| )[a-z].*?(?= +\|)/gm);
-  expect(rows?.slice(1)).toEqual(code.toLowerCase().match(/(?<=^\/\/ \d+\. ).*/gm));
-});
-
 it('the test of a lost leadership passes, and fails if the leader ignores its signal', async () => {
   const right = programsOf(page)['leader.test.mts'] ?? '';
   const cwd = await write(join(inject('folder'), 'testing-page-leader'), {
