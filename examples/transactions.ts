@@ -26,8 +26,10 @@ async function transfer(client: CuratorFramework, { from, to, amount }: { from: 
 }
 
 const connectString = embedded('./data');
-await using alice = await connect(connectString, recommended);
-await using bob = await connect(connectString, recommended);
+// All paths lie below the namespace, so the deletion below can't reach other data in the folder.
+const options = { ...recommended, namespace: 'example-bank' };
+await using alice = await connect(connectString, options);
+await using bob = await connect(connectString, options);
 
 // An earlier run has left these.
 for (const path of ['/ledger', '/savings', '/current']) await alice.delete(path, { children: true, quietly: true });
