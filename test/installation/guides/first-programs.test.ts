@@ -25,7 +25,6 @@ interface Use {
 
 const USES: Record<string, Use> = {
   leader: { line: () => 'sending invoices' },
-
   jobs: {
     line: (name) => `sending to ${name}@`,
     async cause({ client }, name) {

@@ -107,7 +107,6 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         expect(second.program.stdout + third.program.stdout).not.toContain('leading with');
 
         await first.terminate();
-
         await second.program.prints('sending invoices');
         await second.crash();
         await third.program.prints('sending invoices');
@@ -193,9 +192,10 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         await waiter.terminate();
         await held.release();
         await holder.program.prints('importing');
-        await holder.terminate();
+        const finishing = holder.program.prints('imported').then(() => performance.now());
+        const [finishedAt] = await Promise.all([finishing, holder.terminate()]);
+        expect(performance.now() - finishedAt).toBeLessThan(2_000);
         expect(waiter.program.stdout).toBe('');
-        expect(holder.program.stdout).toContain('imported');
       },
     },
   ],

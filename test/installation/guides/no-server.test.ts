@@ -16,16 +16,14 @@ const pages = Object.fromEntries(
   await Promise.all(GUIDES.map(async (name) => [name, await readFile(`${installed}/docs/guides/${name}.md`, 'utf8')])),
 );
 
-/** An empty project with these files. */
+/** An empty project with these files. It finds its packages in the folder above. */
 async function openProject(files = {}) {
   const cwd = await mkdtemp(join(folder, 'reader-'));
-  // The other packages are found above the project.
-  await cp(installed, join(cwd, 'node_modules/curator-ts'), { recursive: true });
-  await symlink(join(root, 'node_modules/prom-client'), join(cwd, 'node_modules/prom-client'));
   await write(cwd, files);
   const env = { CONNECT: undefined, npm_config_yes: 'false' };
   const programs = [];
   return {
+    cwd,
     type: (commands) => run('sh', ['-ec', commands], { cwd, env }),
     start(command, variables = {}) {
       programs.push(startProgram('sh', ['-c', `exec ${command}`], { cwd, env: { ...env, ...variables } }));
@@ -134,7 +132,10 @@ describe('the examples run by their commands, one after the other in one folder'
     'monitored-service.ts': 'listening',
   };
   const examples = (await readdir(join(installed, 'examples'))).filter((name) => /(?<!^quick-start)\.ts$/.test(name));
-  const { start, type } = await openProject();
+  const { cwd, start, type } = await openProject();
+  // The commands name this copy. It finds prom-client beside itself, which the folder above lacks.
+  await cp(installed, join(cwd, 'node_modules/curator-ts'), { recursive: true });
+  await symlink(join(root, 'node_modules/prom-client'), join(cwd, 'node_modules/prom-client'));
 
   it.each(examples.filter((name) => !(name in SERVICES)))(
     '%s ends without an error, whatever it has left in the folder before',
