@@ -94,3 +94,14 @@ it('at a new item, an idle worker tries at once after a long job, and later paus
   const [[atOnce, shortened], [first, later]] = [pausesOf(1_000), pausesOf(0)];
   expect([atOnce, first > 0, shortened > 0, shortened <= later / 2]).toEqual([0, true, true, true]);
 });
+
+it('in a burst, an idle worker takes its whole pause, also after a long job', () => {
+  const pauseOf = (jobMs: number) => {
+    const turns = new Turns({ clock: { now: () => 10 } as Clock, random: () => 0.999_999 }, () => 2);
+    turns.onCollision(0);
+    turns.onWorked(jobMs, { takesBatches: false });
+    turns.onIdle();
+    return turns.remainingMs();
+  };
+  expect([pauseOf(1_000), pauseOf(0) > 0]).toEqual([pauseOf(0), true]);
+});
