@@ -37,10 +37,14 @@ describe.for([
     await writer.expectNoRepeat();
   });
 
-  it.for(ENDS)("serves at %s until the program's exit listeners have run", async (end) => {
+  const ADDS_LATE =
+    "process.once('beforeExit', () => process.off('exit', list).on('exit', list)); await client.close()";
+
+  it.for([...ENDS, ADDS_LATE])("serves at %s until the program's exit listeners have run", async (end) => {
     const zkcli = [join(folder, 'node_modules/curator-ts/dist/zkcli.js'), '-server', 'file:./data', 'ls', '/'];
     const listens = `const { execFileSync } = await import('node:child_process');
-    process.on('exit', () => execFileSync(...${JSON.stringify([process.execPath, zkcli])}))`;
+    const list = () => execFileSync(...${JSON.stringify([process.execPath, zkcli])});
+    process.on('exit', list)`;
     const cwd = await write(await mkdtemp(join(folder, `${name}-`)), {
       'host.mjs': hostThat(end, listens),
       end: '',

@@ -12,8 +12,9 @@ import { isBunOrDeno, sayGoodbyes } from './close-at-exit.ts';
 export function beforeProcessEnds(run: () => void): () => void {
   // In Node, promises go on after `exit` only if the process has run out of work. It has no last moment then.
   const onExit = (): void => void Promise.resolve().then(run);
-  // In Bun and Deno they don't. There, `run` becomes the last `exit` listener when the work is done.
-  const onIdle = (): void => void process.off('exit', run).on('exit', run);
+  // In Bun and Deno they don't. There, `run` becomes the last `exit` listener when the work is done, and the program's
+  // `beforeExit` listeners have added theirs.
+  const onIdle = (): void => void Promise.resolve().then(() => process.off('exit', run).on('exit', run));
   if (isBunOrDeno()) process.on('beforeExit', onIdle);
   const undo = atLastMoment(() => {
     try {
