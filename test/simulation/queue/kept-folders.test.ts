@@ -1,6 +1,6 @@
 /** Running consumers create the queue's folders again, which Java's queues do only at their start. */
 import { describe, expect, it, vi } from 'vitest';
-import { OPEN_ACL, Permission } from 'zookeeper-client-ts';
+import { OPEN_ACL, Permission, type ZookeeperCompatibility } from 'zookeeper-client-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { consumerOf, moreClients, newQueue, next, numbers } from '../../support/recipes/queue.fixture.ts';
@@ -14,9 +14,11 @@ const czxidsOf = (run: ClientWorld) => {
 };
 
 /** After this, the consumers have competed for some items, and the queue is empty. */
-async function use(run: ClientWorld): Promise<void> {
+async function use(run: ClientWorld, items = 15): Promise<void> {
   const { queue } = newQueue(run.other);
-  await run.performElsewhere(() => Promise.all(numbers(15).map((value) => queue.put(value))).then(() => queue.close()));
+  await run.performElsewhere(() =>
+    Promise.all(numbers(items).map((value) => queue.put(value))).then(() => queue.close()),
+  );
   await run.runUntil(() => run.childrenAt('/queue').length === 0, 10_000);
 }
 
@@ -24,6 +26,16 @@ async function expectRestored(run: ClientWorld, cause: () => Promise<void>): Pro
   const before = czxidsOf(run);
   await cause();
   expect(czxidsOf(run).map((czxid, at) => czxid > before[at])).toEqual([true, true]);
+}
+
+/** Its consumers have all competed, and have seen a sweep since. `takeOne` returns who has taken one more item. */
+async function restedFleet(run: ClientWorld, count: number, servers?: ZookeeperCompatibility) {
+  const clients = await moreClients(run, count, servers);
+  let taker = -1;
+  await run.perform(() => clients.map((client, at) => newQueue(client).queue.onMessage(() => (taker = at))));
+  await use(run);
+  await run.runFor(SWEEP_MS);
+  return { clients, takeOne: () => use(run, 1).then(() => taker) };
 }
 
 describe.each(['LATEST', 'ZOOKEEPER_3_5'] as const)('with the compatibility %s', (servers) => {
@@ -40,6 +52,35 @@ describe.each(['LATEST', 'ZOOKEEPER_3_5'] as const)('with the compatibility %s',
     await run.runFor(SWEEP_MS);
     expect([czxidsOf(run), queues.flatMap(({ errors }) => errors)]).toEqual([[restored, undefined], []]);
   });
+
+  it('the others step in if the consumer that took the last item has ended', async () => {
+    const run = await connected();
+    const { clients, takeOne } = await restedFleet(run, 3, servers);
+    const taker = await takeOne();
+    await run.perform(() => clients[taker].close());
+    await expectRestored(run, () => run.runFor(SWEEP_MS));
+  });
+});
+
+it('a sweep costs a fleet only the two requests of the consumer that took the last item', async () => {
+  const run = await connected();
+  const { clients, takeOne } = await restedFleet(run, 10);
+  const taker = await takeOne();
+  const spies = clients.map((client) => [vi.spyOn(client, 'createContainers'), vi.spyOn(client, 'checkExists')]);
+  await expectRestored(run, () => run.runFor(SWEEP_MS));
+  const calls = spies.map((ofClient) => ofClient.map(({ mock }) => mock.calls.length));
+  expect(calls).toEqual(clients.map((_, at) => [at === taker ? 2 : 0, 0]));
+});
+
+it('a fleet restores a folder at once only the first time, so that it does not race a recursive delete', async () => {
+  const run = await connected();
+  await restedFleet(run, 10);
+  await use(run);
+  const deleteLocks = () => run.performElsewhere(() => run.other.delete('/queue-locks'));
+  const existsAfter = (ms: number) => run.runFor(ms).then(() => czxidsOf(run)[1] !== undefined);
+  const first = await deleteLocks().then(() => existsAfter(100));
+  const second = await deleteLocks().then(() => existsAfter(200));
+  expect([first, second, await existsAfter(400)]).toEqual([true, false, true]);
 });
 
 it('a consumer watches no folder before its first item, nor if it ends within a second of that', async () => {
