@@ -80,7 +80,7 @@ it('a collision during a stall is forgotten at the next success, so a worker wit
 it('at a new item, an idle worker tries at once after a long job, and later pauses less than one with short jobs', () => {
   const pausesOf = (jobMs: number) => {
     let now = 0;
-    const turns = new Turns({ clock: { now: () => now } as Clock, random: () => 0.999_999 }, () => 1);
+    const turns = new Turns({ clock: { now: () => now } as Clock, random: () => 0.5 }, () => 1);
     now = 10;
     turns.onCollision(0);
     turns.onWorked(jobMs, { takesBatches: false });
