@@ -72,15 +72,34 @@ it('a sweep costs a fleet only the two requests of the consumer that took the la
   expect(calls).toEqual(clients.map((_, at) => [at === taker ? 2 : 0, 0]));
 });
 
-it('a fleet restores a folder at once only the first time, so that it does not race a recursive delete', async () => {
+it('a fleet pauses longer each time a folder vanishes without an item, so that a recursive delete ends', async () => {
   const run = await connected();
   await restedFleet(run, 10);
+  const exists = () => czxidsOf(run)[1] !== undefined;
+  const returnsBetween = async (fromMs: number, toMs: number) => {
+    await run.performElsewhere(() => run.other.delete('/queue-locks'));
+    await run.runFor(fromMs);
+    const wasEarly = fromMs > 0 && exists();
+    await run.runFor(toMs - fromMs);
+    return !wasEarly && exists();
+  };
   await use(run);
-  const deleteLocks = () => run.performElsewhere(() => run.other.delete('/queue-locks'));
-  const existsAfter = (ms: number) => run.runFor(ms).then(() => czxidsOf(run)[1] !== undefined);
-  const first = await deleteLocks().then(() => existsAfter(100));
-  const second = await deleteLocks().then(() => existsAfter(200));
-  expect([first, second, await existsAfter(400)]).toEqual([true, false, true]);
+  const returns = [
+    await returnsBetween(0, 100),
+    await returnsBetween(3_900, 8_100),
+    await returnsBetween(63_000, 129_000),
+  ];
+  expect(returns).toEqual([true, true, true]);
+});
+
+it('after an item, the others step in as soon as before', async () => {
+  const run = await connected();
+  const { clients, takeOne } = await restedFleet(run, 3);
+  const taker = await takeOne();
+  await run.perform(() => clients[taker].close());
+  await run.performElsewhere(() => run.other.delete('/queue-locks'));
+  await run.runFor(600);
+  expect(czxidsOf(run)[1]).toBeDefined();
 });
 
 it('a consumer watches no folder before its first item, nor if it ends within a second of that', async () => {

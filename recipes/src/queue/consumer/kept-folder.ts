@@ -3,7 +3,8 @@
  * queues make sure of them only at their start. After that, a put or a lock fails in silence.
  *
  * The server deletes only a container that has had a child. So those who took its items create it again at once, and the
- * others only step in after a pause. A fleet then doesn't create each folder many times, and doesn't race a recursive delete.
+ * others only step in after a pause. A fleet then doesn't create each folder many times. A folder that vanishes again without
+ * an item was probably deleted on purpose. Then the pause grows, because a recursive delete repeats until the tree stays empty.
  *
  * For the same reason, the queue's folder outlasts the consumer, and Java's puts wait there for the next one. The folder of
  * the locks is left to the next sweep if the consumer ends before its client, as those of short-lived queues do.
@@ -18,6 +19,8 @@ import type { QueueView } from '../view/view.ts';
 const FIRST_LOOK_MS = 1_000;
 /** The others step in after a random time between this and its double. */
 const STEP_IN_MS = 250;
+const STEP_IN_GROWTH = 16;
+const STEP_IN_MS_MAX = 600_000;
 
 export class KeptFolder {
   readonly #client: CuratorFramework;
@@ -29,6 +32,7 @@ export class KeptFolder {
   readonly #keeping: Promise<void>;
   /** Whether this consumer creates the folder at once when it is next missing. */
   #goesFirst = true;
+  #stepInMs = STEP_IN_MS;
   /** When it creates the missing folder, by the monotonic clock. */
   #dueAt: number | undefined;
   #hasRestored = false;
@@ -40,6 +44,11 @@ export class KeptFolder {
     this.#loop = new RecipeLoop(client, path);
     this.#watches = new OneShotWatches(client, this.#loop.wake);
     this.#keeping = this.#keep();
+  }
+
+  /** The queue has an item, so the server may delete the folder again. */
+  onUsed(): void {
+    this.#stepInMs = STEP_IN_MS;
   }
 
   /** The consumer has taken an item. */
@@ -73,16 +82,22 @@ export class KeptFolder {
   }
 
   async #step(): Promise<Next<never>> {
-    const { clock, random } = this.#client;
+    const { clock } = this.#client;
     if (!(this.#view.hasFolder(this.#path) ?? (await this.#exists()))) {
-      this.#dueAt ??= clock.now() + (this.#goesFirst ? 0 : Math.floor(STEP_IN_MS * (1 + random())));
-      this.#goesFirst = false;
+      this.#dueAt ??= clock.now() + this.#nextPauseMs();
       if (clock.now() < this.#dueAt) return sleepFor(Math.ceil(this.#dueAt - clock.now()));
       this.#hasRestored = true;
       await this.#client.createContainers(this.#path, { signal: this.#closing.signal });
     }
     this.#dueAt = undefined;
     return SLEEP;
+  }
+
+  #nextPauseMs(): number {
+    const pauseMs = this.#goesFirst ? 0 : Math.floor(this.#stepInMs * (1 + this.#client.random()));
+    this.#goesFirst = false;
+    this.#stepInMs = Math.min(this.#stepInMs * STEP_IN_GROWTH, STEP_IN_MS_MAX);
+    return pauseMs;
   }
 
   async #exists(): Promise<boolean> {
