@@ -1,6 +1,7 @@
 /** Running consumers create the queue's folders again, which Java's queues do only at their start. */
 import { describe, expect, it, vi } from 'vitest';
 import { OPEN_ACL, Permission, type ZookeeperCompatibility } from 'zookeeper-client-ts';
+import { DistributedDelayQueue, string } from 'zookeeper-recipes-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { consumerOf, moreClients, newQueue, next, numbers } from '../../support/recipes/queue.fixture.ts';
@@ -90,6 +91,22 @@ it('a fleet pauses longer each time a folder vanishes without an item, so that a
     await returnsBetween(63_000, 129_000),
   ];
   expect(returns).toEqual([true, true, true]);
+});
+
+it('an item that waits for its time does not keep the pause short', async () => {
+  const run = await connected();
+  const clients = await moreClients(run, 3);
+  const queues = clients.map((client) => new DistributedDelayQueue(client, '/queue', { serializer: string }));
+  await run.perform(() => queues.map((queue) => queue.onMessage(() => undefined)));
+  await run.perform(() => Promise.all(numbers(15).map((value) => queues[0].put(value, 0))));
+  await run.perform(() => queues[0].put('later', new Date('2100-01-01')));
+  await run.runFor(2_000);
+  const returns = async () => {
+    await run.performElsewhere(() => run.other.delete('/queue-locks'));
+    await run.runFor(1_000);
+    return czxidsOf(run)[1] !== undefined;
+  };
+  expect([await returns(), await returns()]).toEqual([true, false]);
 });
 
 it('after an item, the others step in as soon as before', async () => {

@@ -46,7 +46,7 @@ export class KeptFolder {
     this.#keeping = this.#keep();
   }
 
-  /** The queue has an item, so the server may delete the folder again. */
+  /** A child has come or gone, so the server may delete the folder again. */
   onUsed(): void {
     this.#stepInMs = STEP_IN_MS;
   }
