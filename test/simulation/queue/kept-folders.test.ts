@@ -146,6 +146,20 @@ it('a consumer restores what was swept while it had no session', async () => {
   });
 });
 
+it('a consumer steps in soon after an outage, which may have hidden an item and a sweep', async () => {
+  const run = await connected();
+  await run.perform(() => void newQueue(run.client).queue.onMessage(() => undefined));
+  await use(run);
+  await run.runFor(SWEEP_MS);
+  run.wire.refuses = true;
+  run.wire.breakAll();
+  await run.performElsewhere(() => run.other.delete('/queue-locks'));
+  run.wire.refuses = false;
+  await run.runUntil(() => run.client.connected, 5_000);
+  await run.runFor(2_000);
+  expect(czxidsOf(run)[1]).toBeDefined();
+});
+
 it('a consumer without locks restores the queue while its program works, and makes no folder for locks', async () => {
   const run = await connected();
   const { queue } = newQueue(run.client);

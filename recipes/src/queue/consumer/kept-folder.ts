@@ -46,7 +46,7 @@ export class KeptFolder {
     this.#keeping = this.#keep();
   }
 
-  /** A child has come or gone, so the server may delete the folder again. */
+  /** The folder may have had a child, so the server may delete it again. */
   onUsed(): void {
     this.#stepInMs = STEP_IN_MS;
   }
