@@ -220,6 +220,8 @@ async function runSweeps(life: Life): Promise<Marks> {
     isCalm,
     settings,
     hasOldClients: life.seed % 5 === 0,
+    // An aged container is born with a count of children, so the server would sweep it before it has had one.
+    versionEnds: [],
   });
   const jobs = new Jobs(run);
   const isMissing = (path: string) => run.server.database.tree.find(path) === undefined;
