@@ -71,6 +71,7 @@ describe('leases', () => {
     seeds: 15,
     programOf: () => released,
     isHarmful: true,
+    missesVotes: true,
     forbids: [],
     covers: [TWO_HOLDERS],
   });
