@@ -24,7 +24,7 @@ import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import { describeError } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
-import { FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
+import { BEFORE_RESEND, FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
 import type { CallAttempt, OperationOptions } from '../operations/operation-options.ts';
 import type { RetryPolicy } from '../retry.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
@@ -198,7 +198,7 @@ class RetriedCall<T> implements Caller, PendingCall {
     return this.#phase === 'pausing' && this.#retryCount === 1 && this.#calls.settings.retriesOnReconnect === true;
   }
 
-  #attemptOrWait(): void {
+  #attemptOrWait(mayResend = false): void {
     const { host } = this.#calls;
     this.#endPhase();
     if (this.#hasOutlivedSession()) return;
@@ -207,6 +207,13 @@ class RetriedCall<T> implements Caller, PendingCall {
       const waitMs = host.connectionTimeoutMs;
       return this.#wait('connecting', waitMs, (isConnected) =>
         isConnected ? this.#attemptOrWait() : this.#onFailure(host.connectionLoss(waitMs)),
+      );
+    }
+    const beforeResend = this.attemptNumber > 0 && !mayResend ? this.#options[BEFORE_RESEND] : undefined;
+    if (beforeResend !== undefined) {
+      return void beforeResend().then(
+        () => this.#phase !== 'settled' && this.#attemptOrWait(true),
+        (error: unknown) => this.#giveUp(error),
       );
     }
     this.attemptNumber++;
