@@ -67,6 +67,7 @@ interface CallSettings {
 interface PendingCall {
   /** The client's state, session or lifecycle may have changed. */
   review(): void;
+  endCheck(): void;
 }
 
 /** The pending calls of a client and its views. */
@@ -105,6 +106,11 @@ export class RetriedCalls {
   review(): void {
     for (const call of this.pending) call.review();
   }
+
+  /** Just before `close()`: a request that only awaits its {@link BEFORE_RESEND} is sent now, or it never would be. */
+  endChecks(): void {
+    for (const call of this.pending) call.endCheck();
+  }
 }
 
 /**
@@ -130,7 +136,7 @@ class RetriedCall<T> implements Caller, PendingCall {
   /** The handle of the session in which the call began. */
   readonly #firstHandle: ZooKeeper;
   readonly #startedAt: number;
-  #phase: 'attempting' | 'connecting' | 'pausing' | 'settled' = 'attempting';
+  #phase: 'attempting' | 'connecting' | 'pausing' | 'checking' | 'settled' = 'attempting';
   /** Ends `connecting` or `pausing`. The call counts among the waiting bytes for as long as it has this timer. */
   #phaseTimer: Timer | undefined;
   #resume: ((isConnected: boolean) => void) | undefined;
@@ -193,6 +199,10 @@ class RetriedCall<T> implements Caller, PendingCall {
     }
   }
 
+  endCheck(): void {
+    if (this.#phase === 'checking') this.#attemptOrWait(true);
+  }
+
   /** Later pauses stay whole: the request itself may be what makes the server hang up. */
   #pausesUntilReconnect(): boolean {
     return this.#phase === 'pausing' && this.#retryCount === 1 && this.#calls.settings.retriesOnReconnect === true;
@@ -211,8 +221,9 @@ class RetriedCall<T> implements Caller, PendingCall {
     }
     const beforeResend = this.attemptNumber > 0 && !mayResend ? this.#options[BEFORE_RESEND] : undefined;
     if (beforeResend !== undefined) {
+      this.#phase = 'checking';
       return void beforeResend().then(
-        () => this.#phase !== 'settled' && this.#attemptOrWait(true),
+        () => this.endCheck(),
         (error: unknown) => this.#giveUp(error),
       );
     }

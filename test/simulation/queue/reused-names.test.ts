@@ -106,3 +106,53 @@ it.each(['request', 'reply'] as const)(
     expect(cuts).toBeGreaterThan(2);
   },
 );
+
+it('a lost acknowledgement is resent, also if the client closes as soon as it has a connection', async () => {
+  const faults: MessageFault[] = [];
+  const run = await connected({ faults });
+  const { queue } = newQueue(run.client);
+  await run.perform(() => queue.put('old'));
+  const message = await run.perform(() => next(consumerOf(queue)));
+  await run.runFor(1_500);
+  faults.push({ message: run.wire.messages.request + 1, direction: 'request', kind: 'cut before' });
+  await run.perform(async () => {
+    message.ack().catch(() => undefined);
+    await run.client.waitForState('SUSPENDED');
+    await run.client.blockUntilConnected();
+    await run.client.close();
+  });
+  expect(left(run).items).toBe(0);
+});
+
+it('an at-most-once consumer reads a failed item again after an outage', async () => {
+  const options = { delivery: 'at-most-once', maxAttempts: 3, retryPauseMs: 800 } as const;
+  let cuts = 0;
+  for (let lost = 1; lost <= 6; lost++) {
+    const faults: MessageFault[] = [];
+    const run = await connected({ faults });
+    const { queue: others } = newQueue(run.other, { errorPath: '/errors' });
+    await run.performElsewhere(async () => {
+      await others.put('old');
+      const consumer = consumerOf(others, options);
+      await (await next(consumer)).requeue();
+      await consumer.return?.();
+    });
+    await run.runFor(2_000);
+    const names = run.childrenAt('/queue');
+    faults.push({ message: run.wire.messages.request + lost, direction: 'request', kind: 'cut before' });
+    run.wire.refuses = true;
+    const got: string[] = [];
+    const { queue } = newQueue(run.client, { errorPath: '/errors' });
+    await run.perform(() => void queue.onMessage((value) => void got.push(value), options));
+    await run.runFor(500);
+    if (run.client.connected || left(run).items === 0) continue;
+    cuts++;
+    await startAnew(run);
+    await run.performElsewhere(() => others.put('newer').then(() => others.put('newest')));
+    expect(run.childrenAt('/queue').slice(2)).toEqual(names);
+    run.wire.refuses = false;
+    await run.runFor(5_000);
+    expect({ lost, got: got.sort() }).toEqual({ lost, got: ['new', 'newer', 'newest'] });
+  }
+  expect(cuts).toBeGreaterThan(2);
+});
