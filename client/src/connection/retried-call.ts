@@ -67,7 +67,6 @@ interface CallSettings {
 interface PendingCall {
   /** The client's state, session or lifecycle may have changed. */
   review(): void;
-  endCheck(): void;
 }
 
 /** The pending calls of a client and its views. */
@@ -109,7 +108,8 @@ export class RetriedCalls {
 
   /** Just before `close()`: a request that only awaits its {@link BEFORE_RESEND} is sent now, or it never would be. */
   endChecks(): void {
-    for (const call of this.pending) call.endCheck();
+    // Released declarations reach `PendingCall`, so it can't get a new member.
+    for (const call of this.pending) (call as RetriedCall<unknown>).endCheck();
   }
 }
 
