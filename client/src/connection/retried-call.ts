@@ -24,7 +24,7 @@ import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import { describeError } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
-import { BEFORE_RESEND, FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
+import { FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
 import type { CallAttempt, OperationOptions } from '../operations/operation-options.ts';
 import type { RetryPolicy } from '../retry.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
@@ -105,12 +105,6 @@ export class RetriedCalls {
   review(): void {
     for (const call of this.pending) call.review();
   }
-
-  /** Just before `close()`: a request that only awaits its {@link BEFORE_RESEND} is sent now, or it never would be. */
-  endChecks(): void {
-    // Released declarations reach `PendingCall`, so it can't get a new member.
-    for (const call of this.pending) (call as RetriedCall<unknown>).endCheck();
-  }
 }
 
 /**
@@ -136,7 +130,7 @@ class RetriedCall<T> implements Caller, PendingCall {
   /** The handle of the session in which the call began. */
   readonly #firstHandle: ZooKeeper;
   readonly #startedAt: number;
-  #phase: 'attempting' | 'connecting' | 'pausing' | 'checking' | 'settled' = 'attempting';
+  #phase: 'attempting' | 'connecting' | 'pausing' | 'settled' = 'attempting';
   /** Ends `connecting` or `pausing`. The call counts among the waiting bytes for as long as it has this timer. */
   #phaseTimer: Timer | undefined;
   #resume: ((isConnected: boolean) => void) | undefined;
@@ -199,16 +193,12 @@ class RetriedCall<T> implements Caller, PendingCall {
     }
   }
 
-  endCheck(): void {
-    if (this.#phase === 'checking') this.#attemptOrWait(true);
-  }
-
   /** Later pauses stay whole: the request itself may be what makes the server hang up. */
   #pausesUntilReconnect(): boolean {
     return this.#phase === 'pausing' && this.#retryCount === 1 && this.#calls.settings.retriesOnReconnect === true;
   }
 
-  #attemptOrWait(mayResend = false): void {
+  #attemptOrWait(): void {
     const { host } = this.#calls;
     this.#endPhase();
     if (this.#hasOutlivedSession()) return;
@@ -217,14 +207,6 @@ class RetriedCall<T> implements Caller, PendingCall {
       const waitMs = host.connectionTimeoutMs;
       return this.#wait('connecting', waitMs, (isConnected) =>
         isConnected ? this.#attemptOrWait() : this.#onFailure(host.connectionLoss(waitMs)),
-      );
-    }
-    const beforeResend = this.attemptNumber > 0 && !mayResend ? this.#options[BEFORE_RESEND] : undefined;
-    if (beforeResend !== undefined) {
-      this.#phase = 'checking';
-      return void beforeResend().then(
-        () => this.endCheck(),
-        (error: unknown) => this.#giveUp(error),
       );
     }
     this.attemptNumber++;

@@ -12,12 +12,6 @@ export const FATE: unique symbol = Symbol.for('curator-ts.fate');
  */
 export const ONE_ATTEMPT: unique symbol = Symbol.for('curator-ts.one-attempt');
 
-/**
- * The option whose function is awaited before each attempt but the first. If it rejects, so does the call. A client of an
- * earlier version ignores it.
- */
-export const BEFORE_RESEND: unique symbol = Symbol.for('curator-ts.before-resend');
-
 /** The option that sets the id in the name of a protected create. It must be as unique as a random UUID. */
 export const PROTECTED_ID: unique symbol = Symbol.for('curator-ts.protected-id');
 

@@ -86,8 +86,7 @@ export class TransactionBatches {
     const joined: TransactionOp[] = [];
     for (const { ops } of members) for (const op of ops) joined.push(op);
     try {
-      const isLate = members.some(({ wasResent }) => wasResent);
-      const outcome = await tryTransaction(this.#client, joined, { isLate });
+      const outcome = await tryTransaction(this.#client, joined);
       for (const member of members) {
         if (outcome.kind === 'applied') member.resolve(outcome);
         else {
