@@ -65,12 +65,13 @@ function filesOf(folder, kind) {
 const commit = inject('commit');
 
 describe(`data of ${commit}`, () => {
-  const contents = JSON.parse(readFileSync(join(fixtures, commit, 'contents.json'), 'utf8'));
+  const archive = join(fixtures, commit, 'data.tgz');
+  const contents = JSON.parse(execFileSync('tar', ['-xzOf', archive, 'contents.json'], { encoding: 'utf8' }));
   let folder: string;
 
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'released-data-'));
-    execFileSync('tar', ['-xzf', join(fixtures, commit, 'data.tgz'), '-C', folder]);
+    execFileSync('tar', ['-xzf', archive, '-C', folder]);
   });
 
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
