@@ -9,7 +9,7 @@ import { ZooKeeperServer } from 'zookeeper-server-ts';
 import { startProgram } from '../../support/process/program.fixture.ts';
 import { readZnodes, SUPER, SUPER_DIGEST } from '../data/contents.js';
 import { describeSince } from '../releases.ts';
-import { programOf, versions } from './run-command.ts';
+import { current, programOf, released, run, versions } from './run-command.ts';
 
 const DATA = fileURLToPath(new URL(`../fixtures/${inject('commit')}/data.tgz`, import.meta.url));
 /** Above all that a recovery derives from the clock. */
@@ -83,5 +83,23 @@ describeSince('dd7f5f9', 'zkserver recover', () => {
       const { exitCode, output } = await recover(['--accept-loss'], { ZOO_IGNORED_SIGNS: sign });
       expect(exitCode, output).toBe(0);
     }
+  });
+});
+
+describeSince('bbaebbe1', 'the backup of a shared folder', () => {
+  it('is restored by the other version, with the same data', async () => {
+    const restore = async (saving, restoring) => {
+      const cwd = mkdtempSync(join(inject('project'), 'backup-'));
+      const [to, dataDir] = [join(cwd, 'backups'), join(cwd, 'restored')];
+      execFileSync('tar', ['-xzf', DATA, '-C', cwd, 'embedded']);
+      const saved = await run(saving, 'zkserver', ['backup', '--to', to, `file:${join(cwd, 'embedded')}`]);
+      expect(saved).toMatchObject({ exitCode: 0, errors: '' });
+      const words = ['recover', '--from', join(to, readdirSync(to)[0]), '--data-dir', dataDir];
+      expect(await run(restoring, 'zkserver', words)).toMatchObject({ exitCode: 0 });
+      return (await open(dataDir)).znodes;
+    };
+    const [ofReleased, ofToday] = await Promise.all([restore(released, current), restore(current, released)]);
+    expect(ofReleased.filter(({ path }) => /^\/life \d$/.test(path))).toHaveLength(2);
+    expect(ofToday).toEqual(ofReleased);
   });
 });

@@ -8,6 +8,7 @@ import { TestingServer } from 'zookeeper-server-ts/testing';
 import { freePort } from '../../support/process/free-ports.fixture.ts';
 import { eventually, startProgram } from '../../support/process/program.fixture.ts';
 import { run } from '../../support/process/user.fixture.ts';
+import { isSince } from '../releases.ts';
 import { codeOf, compileManual } from './manual.ts';
 
 const project = inject('project');
@@ -70,13 +71,15 @@ const runsMails = service(
   },
 );
 
+const ITEMS = isSince('bbaebbe1') ? '/queues/work' : '/jobs';
+
 const runsItems = service(
   0,
   async ({ client, program, round }) => {
-    await new DistributedQueue(client, '/jobs', { serializer: json() }).put({ id: `job ${round}`, workMs: 1 });
+    await new DistributedQueue(client, ITEMS, { serializer: json() }).put({ id: `job ${round}`, workMs: 1 });
     await program.prints(`has done job ${round}`);
   },
-  { badData: '/jobs/queue-0000000000' },
+  { badData: `${ITEMS}/queue-0000000000` },
 );
 
 const passesInNode = async ({ finish }) => expect(await finish()).toMatch(/\bpass [1-9]/);
@@ -236,6 +239,7 @@ const DRIVERS = {
     await second.prints('leads, with token');
     expect([await second.stop('SIGTERM'), second.stderr]).toEqual(['SIGTERM', '']);
   },
+  'manual/client.mts': prints('CONNECTED, after the start', 'apples: 9'),
   'manual/znodes.mts': prints('apples 9', 'pears 5', 'plums 8'),
   'manual/locks.mts': (stage) =>
     stage.code.includes('while (')
