@@ -3,6 +3,7 @@ import { type ReconfigOptions, ZooKeeper } from 'zookeeper-client-ts';
 import { Server, type ServerConfig, type ServerOptions } from 'zookeeper-server-ts';
 import type { Ensemble } from '../../../server/src/ensemble.ts';
 import type { SimulatedDisk } from '../../../simulator/src/machine/disk.ts';
+import type { Observation } from '../../../simulator/src/machine/observation.ts';
 import { CONFIG_FOLDER, type ServerProgram, startServer } from '../../../simulator/src/machine/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 
@@ -21,19 +22,25 @@ export const SETTLE_MS = 3000;
 
 export class Stage {
   log = '';
-  readonly world = new World({
-    seed: 1,
-    observe: (seen) => {
-      if (seen.kind === 'log') this.log += `${seen.process}: ${seen.line}\n`;
-    },
-  });
+  readonly world: World;
+  /** The servers store their lists in the data folder then. */
+  isZooCfgReadOnly = false;
+  /** Why each server has ended, or has not started. */
+  readonly failures = new Map<number, string>();
   /** The servers that don't run today's version. */
   readonly programs = new Map<number, ServerProgram>();
   readonly #servers = new Map<number, Server>();
   readonly #settings: readonly string[];
   readonly #config: Partial<ServerConfig>;
+  readonly #prefix: string;
 
-  constructor(settings: readonly string[] = [], config: Partial<ServerConfig> = {}) {
+  /** @param beside makes this a second site, on the hosts x1, x2 and so on. The first one has the log of both */
+  constructor(settings: readonly string[] = [], config: Partial<ServerConfig> = {}, beside?: Stage) {
+    const observe = (seen: Observation): void => {
+      if (seen.kind === 'log') this.log += `${seen.process}: ${seen.line}\n`;
+    };
+    this.world = beside?.world ?? new World({ seed: 1, observe });
+    this.#prefix = beside === undefined ? 's' : 'x';
     this.#settings = [...SETTINGS, ...settings];
     this.#config = config;
   }
@@ -60,22 +67,26 @@ export class Stage {
     this.stop(...ids);
     for (const myid of ids) {
       const program = this.programs.get(myid);
-      const server = startServer(this.world.spawn(`s${myid}`), {
-        ...{ myid, program, hasConfigFolder: true, onFailure: () => undefined },
-        create: (options: ServerOptions) =>
-          new (program?.Server ?? Server)({ ...options, config: { ...options.config, ...this.#config } }),
-      });
-      this.#servers.set(myid, server);
+      const create = ({ config, configDisk, ...ports }: ServerOptions) =>
+        new (program?.Server ?? Server)({
+          ...ports,
+          ...(configDisk === undefined || this.isZooCfgReadOnly ? {} : { configDisk }),
+          config: { ...config, ...this.#config },
+        });
+      const onFailure = ({ message }: Error) => this.failures.set(myid, message);
+      const options = { myid, program, hasConfigFolder: true, create, onFailure };
+      this.failures.delete(myid);
+      this.#servers.set(myid, startServer(this.world.spawn(this.#host(myid)), options));
     }
   }
 
   stop(...ids: number[]): void {
-    for (const process of ids.flatMap((id) => this.world.running(`s${id}`) ?? [])) this.world.powerLoss(process);
+    for (const process of ids.flatMap((id) => this.world.running(this.#host(id)) ?? [])) this.world.powerLoss(process);
   }
 
   async at<T>(server: number | string, use: (client: ZooKeeper) => Promise<T>, options = {}): Promise<T> {
     const process = this.world.spawn('client', { usesPromises: true });
-    const connectString = typeof server === 'number' ? `s${server}:2181` : server;
+    const connectString = typeof server === 'number' ? `${this.#host(server)}:2181` : server;
     try {
       return await this.world.perform(process, () =>
         use(new ZooKeeper({ connectString, sessionTimeoutMs: 600_000, ports: process.clientPorts, ...options })),
@@ -90,14 +101,19 @@ export class Stage {
     await this.world.runFor(SETTLE_MS);
   }
 
+  #host(id: number): string {
+    return `${this.#prefix}${id}`;
+  }
+
   /** For code that runs in {@link at}. */
   readonly pause = (ms: number) =>
     new Promise<void>((resolve) => this.world.running('client')?.clock.after(ms, resolve));
   readonly write = (server: number | string) => this.at(server, (client) => client.setData('/', 'written'));
   readonly mode = (id: number) => this.#servers.get(id)?.view().mode;
+  readonly whyOut = (id: number) => this.#servers.get(id)?.view().ensemble?.whyOut;
   readonly list = (id: number): Ensemble | undefined => this.#servers.get(id)?.view().ensemble?.ensemble;
-  readonly folder = (id: number): SimulatedDisk => this.world.disk(`s${id}`, CONFIG_FOLDER);
-  readonly data = (id: number): SimulatedDisk => this.world.disk(`s${id}`, 'version-2');
+  readonly folder = (id: number): SimulatedDisk => this.world.disk(this.#host(id), CONFIG_FOLDER);
+  readonly data = (id: number): SimulatedDisk => this.world.disk(this.#host(id), 'version-2');
   readonly text = (id: number, name: string) =>
     Buffer.from(this.folder(id).durableFile(name)?.read(0, 10_000) ?? []).toString();
 }

@@ -1,15 +1,12 @@
 /** A recovery has dropped members from the list, and they return with their data. Whatever guards the ports, they must learn of it. */
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { type GssContext, toEpoch, toServerId } from 'zookeeper-protocol-ts';
 import { type PeerCertificate, parseZooCfg, Server, type ServerConfig, type Stream } from 'zookeeper-server-ts';
 import { monitorValues } from '../../../server/src/admin/monitor.ts';
-import { installBackup } from '../../../server/src/admin/restore.ts';
 import { writeNotification, writeRollCall } from '../../../server/src/election/notification.ts';
 import { NOBODY } from '../../../server/src/election/vote.ts';
 import { framed } from '../../../server/src/quorum/election-connections.ts';
 import { CALLER_MIN, writeGreeting } from '../../../server/src/quorum/election-greeting.ts';
-import { parseEnsemble } from '../../../server/src/quorum/membership/ensemble-text.ts';
-import { replaceLists } from '../../../server/src/quorum/membership/stored-membership.ts';
 import type { ServerProgram } from '../../../simulator/src/machine/start-server.ts';
 import { loadReleasedServer } from './versions.fixture.ts';
 import { EMPTY, INITIALIZED, Installation, type Volume } from './volumes.fixture.ts';
@@ -76,21 +73,6 @@ const STORIES: Readonly<Record<string, Story>> = {
   'certificates and Kerberos': { settings: TLS, sasl: kerberos },
 };
 
-/** What `zkserver recover` does to the folder of s1. */
-async function recover(site: Installation, hosts: readonly string[]): Promise<void> {
-  const { database, config } = site.server('s1').view();
-  site.stop('s1');
-  const process = site.world.spawn('s1');
-  const [folder, done, epoch] = [process.disk('version-2'), vi.fn(), toEpoch(100)];
-  const list = parseEnsemble(hosts.map((host, at) => `server.${at + 1}=${host}:2888:3888;2181`).join('\n'));
-  const members = config.reconfigEnabled ? list?.withVersion(BigInt(epoch) << 32n) : list;
-  const ports = { logDisk: folder, snapshotDisk: folder, random: process.random, runLog: process.runLog };
-  installBackup(database, { ...ports, config, former: 'setAside', epoch, members }, done);
-  await site.world.runUntil(() => done.mock.calls.length === 1);
-  replaceLists(config.reconfigEnabled ? members : undefined, { ...ports, config }, done);
-  await site.world.runUntil(() => done.mock.calls.length === 2);
-}
-
 describe.each([
   ['this version', TODAY],
   ['0.3.0', RELEASED],
@@ -116,7 +98,7 @@ describe.each([
     await site.ticks(2);
     for (const machine of former.slice(1)) site.stop(machine);
 
-    await recover(site, kept.map(hostOf));
+    await site.recover('s1', kept.map(hostOf));
     for (const machine of kept) start(machine, kept, TODAY, machine === 's1' ? undefined : EMPTY);
     await site.untilServing(kept);
     if (story.isFollower) {

@@ -1,6 +1,10 @@
 /** An ensemble whose operator mounts the wrong volumes, and the checks that it has one history all the same. */
 import { ZooKeeper } from 'zookeeper-client-ts';
+import { toEpoch } from 'zookeeper-protocol-ts';
 import { Server, type ServerOptions } from 'zookeeper-server-ts';
+import { installBackup } from '../../../server/src/admin/restore.ts';
+import { parseEnsemble } from '../../../server/src/quorum/membership/ensemble-text.ts';
+import { replaceLists } from '../../../server/src/quorum/membership/stored-membership.ts';
 import type { Proposal } from '../../../server/src/zab/proposal.ts';
 import { type ServerProgram, startServer } from '../../../simulator/src/machine/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
@@ -12,6 +16,9 @@ export const EMPTY: Volume = new Map();
 /** As `zkserver initialize` and the first start leave it. */
 export const INITIALIZED: Volume = new Map([['currentEpoch', Buffer.from('0')]]);
 export const withoutId = (volume: Volume): Volume => new Map([...volume].filter(([name]) => name !== 'ensemble-id'));
+/** As a server leaves it that keeps its lists beside zoo.cfg. */
+export const withoutLists = (volume: Volume): Volume =>
+  new Map([...volume].filter(([name]) => !name.startsWith('ensemble.dynamic.')));
 
 /** The chart's way: a stored list, and no vote while empty. */
 export const AS_IN_THE_CHART = ['reconfigEnabled=true', 'db.autocreate=false', 'quorumListenOnAllIPs=true'];
@@ -130,6 +137,23 @@ export class Installation {
     const process = this.world.running(name);
     if (process !== undefined) this.world.kill(process);
     this.#servers.delete(name);
+  }
+
+  /** Stops the server, and does to its folder what `zkserver recover` does. */
+  async recover(name: string, hosts = this.listed): Promise<void> {
+    const { database, config } = this.server(name).view();
+    this.stop(name);
+    const process = this.world.spawn(name);
+    const [folder, epoch] = [process.disk('version-2'), toEpoch(100)];
+    const list = parseEnsemble(hosts.map((host, at) => `server.${at + 1}=${host}:2888:3888;2181`).join('\n'));
+    const members = config.reconfigEnabled ? list?.withVersion(BigInt(epoch) << 32n) : list;
+    const ports = { logDisk: folder, snapshotDisk: folder, random: process.random, runLog: process.runLog };
+    let steps = 0;
+    const done = (): void => void steps++;
+    installBackup(database, { ...ports, config, former: 'setAside', epoch, members }, done);
+    await this.world.runUntil(() => steps === 1);
+    replaceLists(config.reconfigEnabled ? members : undefined, { ...ports, config }, done);
+    await this.world.runUntil(() => steps === 2);
   }
 
   /** Begins a new ensemble on all listed hosts. */

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
-import { AS_IN_THE_CHART, EMPTY, Installation, type Volume, withoutId } from './volumes.fixture.ts';
+import { AS_IN_THE_CHART, EMPTY, Installation, type Volume, withoutId, withoutLists } from './volumes.fixture.ts';
 
 const SEEDS = 60;
 const MARKS = {
@@ -10,10 +10,12 @@ const MARKS = {
   'a stranger is ignored': /is ignored, because this is ensemble/,
   'a tree differs': /has another history than its leader/,
   'files are kept aside': /are kept as/,
-  'a copy stays out': /stays out: another server answers/,
+  'a copy stays out': /^copy: .*stays out: another server answers/,
+  'a copy with new settings stays out': /^x\d: .*stays out/,
 };
 /** Long enough for elections, snapshots and the expiry of all sessions. */
 const QUIET_TICKS = 30;
+const RECOVERY = 'nobody serves until a recovery';
 
 async function live(seed: number) {
   const random = new SeededRandom(seed, 'volumes');
@@ -50,43 +52,65 @@ async function live(seed: number) {
     if (!keepsOld) await site.use('s1', (client) => client.reconfig({ joining }));
   } else await site.install();
 
+  const staging = names.map((name) => name.replace('s', 'x'));
   for (let mistakes = 0; mistakes < 4; mistakes++) {
     await work();
+    const intact = new Set(site.serving);
     for (const name of names.filter(() => random.next() < 0.4)) {
       const own = shelf.filter((each) => each.name === name);
       const kind = random.next();
-      site.start(
-        name,
-        kind < 0.5 ? pick(own).volume : kind < 0.7 ? pick(shelf).volume : kind < 0.8 ? EMPTY : undefined,
-      );
+      const volume = kind < 0.5 ? pick(own).volume : kind < 0.7 ? pick(shelf).volume : kind < 0.8 ? EMPTY : undefined;
+      if (volume !== undefined) intact.delete(name);
+      site.start(name, volume);
       await site.ticks(pick([0, 0, 0.1, 4]));
     }
-    if (isChart && random.next() < 0.3) {
-      const original = pick(names);
-      site.start('copy', site.volume(original), { myid: Number(original.slice(1)) });
+    const copying = isChart ? random.next() : 1;
+    const original = pick(names);
+    if (copying < 0.3) site.start('copy', site.volume(original), { myid: Number(original.slice(1)) });
+    else if (copying < 0.6) {
+      site.start(original.replace('s', 'x'), withoutLists(site.volume(original)), { listed: staging });
+      await site.ticks(pick([0, 4]));
+      site.stop(original);
+      await site.ticks(8);
+      site.start(original);
     }
     await site.ticks(QUIET_TICKS);
     site.requireOneTree();
-    site.stop('copy');
+    // A server that the list lacks is a new member to all, and follows without a vote.
+    const isListed = (name: string) =>
+      site
+        .server(name)
+        .view()
+        .ensemble.ensemble.member(Number(original.slice(1)));
+    expect(site.serving.filter((name) => !names.includes(name) && isListed(name))).toEqual([]);
+    // One tree is easy to have if nobody serves.
+    if (intact.size > names.length / 2) expect(site.serving).toEqual(expect.arrayContaining([...intact]));
+    for (const name of ['copy', ...staging]) site.stop(name);
   }
 
-  // The remedy that the members name brings all of them back.
-  if (site.serving.length > 0) {
-    for (const name of names) if (!site.serving.includes(name)) site.start(name, EMPTY);
-    await site.ticks(QUIET_TICKS);
-    expect(site.serving.toSorted()).toEqual(names);
-    site.requireOneTree();
+  // The remedies of the manual bring all of them back.
+  const needsRecovery = site.serving.length === 0;
+  if (needsRecovery) {
+    for (const name of names.slice(1)) site.stop(name);
+    await site.recover('s1');
+    const quorum = names.slice(0, Math.floor(names.length / 2) + 1);
+    for (const name of quorum) site.start(name, name === 's1' ? undefined : EMPTY);
+    await site.untilServing(quorum);
   }
+  for (const name of names) if (!site.serving.includes(name)) site.start(name, EMPTY);
+  await site.ticks(QUIET_TICKS);
+  expect(site.serving.toSorted()).toEqual(names);
+  site.requireOneTree();
   const met = Object.entries(MARKS).filter(([, line]) => site.log.some((each) => line.test(each)));
-  return new Map(met.map(([mark]) => [mark, 1]));
+  return new Map([...met.map(([mark]) => mark), ...(needsRecovery ? [RECOVERY] : [])].map((mark) => [mark, 1]));
 }
 
-it('members that serve have one tree, whichever volumes they get', seeded(SEEDS), async () => {
+it('members that serve have one tree, and a quorum with right volumes serves', seeded(SEEDS), async () => {
   await runSeeds({
     name: 'members that serve have one tree',
     file: 'test/simulation/ensemble/volumes.test.ts',
     seeds: SEEDS,
-    covers: Object.keys(MARKS),
+    covers: [...Object.keys(MARKS), RECOVERY],
     run: live,
   });
 });
