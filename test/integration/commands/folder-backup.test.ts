@@ -99,6 +99,27 @@ it('a dataDir whose log lies elsewhere is refused', async () => {
 });
 
 it.for([
+  ['only its first, empty snapshot', 1, 'has only an empty tree'],
+  ['later snapshots too', 2, 'has several snapshots, but no log'],
+] as const)("a dataDir without a note of its log, as Apache's, is refused with %s", async ([, lives, reason]) => {
+  const { close, home, data, backup } = await prepare((home) => ({ dataLogDir: join(home, 'log') }));
+  await close();
+  if (lives > 1) {
+    await open(data, { dataLogDir: join(home, 'log') });
+    await expect.poll(() => fs.readdirSync(join(data, 'version-2')).join()).toMatch(/snapshot\.[1-9a-f][\da-f]*(,|$)/);
+  }
+  fs.rmSync(join(data, 'txnlog-location'));
+  expect(await backup(`file:${data}`)).toMatch(new RegExp(`^1 .*${reason}.*with --login and its zoo.cfg`));
+});
+
+it('a folder that was just recovered has no log, and gives a backup', async () => {
+  const { close, data, backup } = await prepare();
+  await close();
+  expect(await zkserver('recover', `file:${data}`)).toMatch(/^0 /);
+  expect(await backup(`file:${data}`)).toMatch(/^0 saved .*: 6 znodes/);
+});
+
+it.for([
   [
     'a damaged log',
     (log) => fs.writeFileSync(log, fs.readFileSync(log, 'latin1').replace('marked', 'broken'), 'latin1'),

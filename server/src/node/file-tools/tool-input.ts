@@ -8,6 +8,7 @@ import { toError } from 'zookeeper-protocol-ts';
 import { decompressSnappy, SNAPPY_HEADER, SnappyError } from '../../storage/compression/snappy.ts';
 import type { ReadableFile } from '../../storage/txn-log-reader.ts';
 import { OpenedFile } from '../readable-file.ts';
+import { folderPathOf } from './folder-argument.ts';
 import { ToolError } from './tool-output.ts';
 
 /**
@@ -37,7 +38,8 @@ export async function openInput(path: string): Promise<ToolInput> {
 }
 
 /** Lists a folder, or its `version-2` subfolder if it has one. Undefined if the path is not a folder. */
-export function filesIn(path: string): { readonly folder: string; readonly names: readonly string[] } | undefined {
+export function filesIn(word: string): { readonly folder: string; readonly names: readonly string[] } | undefined {
+  const path = folderPathOf(word);
   if (path === '-' || !statSync(path).isDirectory()) return undefined;
   const names = readdirSync(path);
   if (!names.includes('version-2')) return { folder: path, names };

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { folderPathOf } from '../file-tools/folder-argument.ts';
 import { localShell } from '../file-tools/local-shell.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
@@ -27,7 +28,8 @@ const FLAGS = {
  */
 export function setup(words: readonly string[]): void {
   const { values: flags, positionals: hosts } = parseTool(words, FLAGS);
-  const { out = 'ensemble', client: clients = [] } = flags;
+  const { client: clients = [] } = flags;
+  const out = folderPathOf(flags.out ?? 'ensemble');
   if (flags.help || hosts.join() === 'help') return console.log(USAGE);
   if (out === '') throw new ToolError('--out needs the name of a folder');
   const earlier = readRecord(out);

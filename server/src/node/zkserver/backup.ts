@@ -3,7 +3,6 @@ import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { codeOf, printable, toError, toHex } from 'zookeeper-protocol-ts';
-import { splitFolderString, toFolderPath } from 'zookeeper-protocol-ts/folder/internal';
 import { readBackup } from '../../admin/restore.ts';
 import type { ServerConfig } from '../../config/config.ts';
 import type { Done, Millis } from '../../ports.ts';
@@ -11,6 +10,7 @@ import { snapshotSlices } from '../../storage/snapshot-writer.ts';
 import { STRANDED_HEADER } from '../backup-http.ts';
 import { versionFolder } from '../data-folders.ts';
 import { FileDisk, spaceOf } from '../file-disk.ts';
+import { folderPathOf, pathInFolderString } from '../file-tools/folder-argument.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { nodeGzip } from '../gzip.ts';
@@ -44,19 +44,16 @@ const UNCHECKED = '.unchecked';
 /** Saves a backup of a running server, or of a folder. @throws if it can't; all earlier backups stay then */
 export async function backup(words: readonly string[]): Promise<void> {
   const { values: flags, positionals } = parseTool(words, FLAGS);
-  const { to, keep = '7', help, ...ofServer } = flags;
+  const { to: target = '', keep = '7', help, ...ofServer } = flags;
   if (help) return console.log(USAGE);
   const [name = ''] = positionals;
-  const [folderString, chroot] = splitFolderString(name) ?? [];
+  const [to, folder] = [folderPathOf(target), pathInFolderString(name)];
   const { login = '' } = ofServer;
-  if (!to || !(folderString ?? login) || positionals.length > 1) throw new ToolError(USAGE);
+  if (!to || !(folder ?? login) || positionals.length > 1) throw new ToolError(USAGE);
   if (!/^[1-9]\d*$/.test(keep)) throw new ToolError(`--keep must be a whole number above 0, and is "${keep}"`);
   const [needless] = Object.keys(ofServer);
-  if (folderString && needless) throw new ToolError(`a folder's backup needs no --${needless}: leave it out`);
-  if (chroot) throw new ToolError(`a backup has the whole folder: leave out #${chroot}`);
-  const earlier = await (folderString
-    ? backUpFolder(to, toFolderPath(folderString))
-    : backUpServer(to, login, { ...ofServer, name }));
+  if (folder && needless) throw new ToolError(`a folder's backup needs no --${needless}: leave it out`);
+  const earlier = await (folder ? backUpFolder(to, folder) : backUpServer(to, login, { ...ofServer, name }));
   // The new one is not among these, so it stays even if the clock has gone back.
   const newestFirst = earlier.sort().reverse();
   for (const old of newestFirst.slice(Number(keep) - 1)) {

@@ -12,6 +12,7 @@ import { readSyncedMark } from '../../storage/synced-mark.ts';
 import { zxidOfLogName } from '../../storage/txn-log-format.ts';
 import { versionFolder } from '../data-folders.ts';
 import { FileDisk } from '../file-disk.ts';
+import { folderPathOf } from '../file-tools/folder-argument.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { nodeGzip } from '../gzip.ts';
@@ -38,7 +39,7 @@ const FLAGS = {
  */
 export async function cleanup(words: readonly string[]): Promise<void> {
   const { values: flags, positionals } = parseTool(words, FLAGS);
-  const [first, second, ...rest] = positionals;
+  const [first, second, ...rest] = positionals.map(folderPathOf);
   const count = /^\d+$/.test(flags.count ?? '') ? Number(flags.count) : 0;
   if (flags.help || rest.length > 0 || count < RETAINED_MIN) throw new ToolError(USAGE);
   const { dataDir, dataLogDir } =

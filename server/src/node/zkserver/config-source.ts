@@ -1,9 +1,10 @@
 /** Finds the configuration of a command: a zoo.cfg, as Apache ZooKeeper's `zkEnv.sh` does, or else the environment. */
-import { existsSync, lstatSync, realpathSync } from 'node:fs';
+import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { ConfigError } from '../../config/config.ts';
 import { DEFAULT_DATA_DIR, KEY_FLAGS, type KeyFlags, settingVariablesIn } from '../../config/image-variables.ts';
 import { versionFolder } from '../data-folders.ts';
+import { folderPathOf } from '../file-tools/folder-argument.ts';
 import { fileChosenIn, namedConfigFolder } from './java-flags.ts';
 import { type ConfigSource, readFolders } from './zoo-cfg-file.ts';
 
@@ -29,7 +30,7 @@ export const CONFIG_FLAGS = { configfile: TEXT, config: TEXT, port: TEXT, host: 
 export function findConfig(given: ConfigArguments, { keepsDefaultData = false } = {}): ConfigSource {
   const { name, configfile, config, port, host, 'data-dir': dataDir } = given;
   if (config !== undefined) process.env.ZOOCFGDIR = config;
-  const flags = { port, host, 'data-dir': dataDir };
+  const flags = { port, host, 'data-dir': dataDir && folderPathOf(dataDir) };
   const { file, warnings = [] }: Found = configfile
     ? { file: configfile }
     : name
@@ -76,9 +77,20 @@ function findNamed(name: string, config: string | undefined): Found {
   const isBare = basename(name) === name;
   const candidates = config !== undefined ? [...inFolders, name] : isBare ? [name, ...inFolders] : [name];
   const [file = candidates[0] ?? name, ...others] = candidates.filter((each) => existsSync(each));
+  if (isFolder(folderPathOf(file)))
+    throw new ConfigError(`${name} is a folder: name a zoo.cfg there, or a data folder after --data-dir`);
   const ofOriginal = isBare ? namedConfigFolder() && inFolders[0] : name;
   if (!ofOriginal || !others.includes(ofOriginal) || realpathSync(ofOriginal) === realpathSync(file)) return { file };
   return { file, warnings: [`${resolve(file)} is used, and Apache ZooKeeper would use ${resolve(ofOriginal)}`] };
+}
+
+function isFolder(path: string): boolean {
+  try {
+    return statSync(path).isDirectory();
+  } catch {
+    // Reading it as a zoo.cfg reports the cause.
+    return false;
+  }
 }
 
 function findUnnamed(config: string | undefined, keepsDefaultData: boolean): Found {

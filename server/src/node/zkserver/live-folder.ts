@@ -6,7 +6,7 @@
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { codeOf, printable, toError } from 'zookeeper-protocol-ts';
+import { codeOf, printable, toError, ZERO_ZXID } from 'zookeeper-protocol-ts';
 import type { Database } from '../../database.ts';
 import type { Disk, DiskFile } from '../../ports.ts';
 import { LOG_NOTE_NAME } from '../../storage/log-note.ts';
@@ -26,6 +26,7 @@ import { myidFileIn } from './myid-file.ts';
 const ATTEMPTS_MAX = 5;
 
 const USE_SERVER = 'Back up its server instead, with --login and its zoo.cfg';
+const IF_LOG_APART = 'If its server has a dataLogDir, back up that server, with --login and its zoo.cfg';
 
 /** @throws ToolError */
 export function readLiveFolder(folder: string): Database {
@@ -33,7 +34,10 @@ export function readLiveFolder(folder: string): Database {
     try {
       const disk = viewOf(folder);
       const options = { logDisk: disk, snapshotDisk: disk, gzip: nodeGzip, checkDigest: true, trustEmpty: false };
-      return readHistory(options).database;
+      const { database } = readHistory(options);
+      // A session would have left a transaction, so the tree is either unused or in a log elsewhere.
+      if (database.lastZxid === ZERO_ZXID) throw refusal(folder, `has only an empty tree. ${IF_LOG_APART}`);
+      return database;
     } catch (error) {
       if (error instanceof ToolError) throw error;
       if (attempt === ATTEMPTS_MAX) throw refusal(folder, `can't be read: ${toError(error).message}${remedyOf(error)}`);
@@ -61,6 +65,9 @@ function viewOf(folder: string): Disk {
   if (existsSync(myidFileIn(folder))) throw refusal(folder, `belongs to a member of an ensemble. ${USE_SERVER}`);
   if (!hasLogs && existsSync(join(folder, LOG_NOTE_NAME)))
     throw refusal(folder, `lacks its log, which is in a dataLogDir. ${USE_SERVER}`);
+  // Apache's server leaves no note. A recovery and a restore leave one snapshot, and only logged writes lead to another.
+  if (!hasLogs && mark.length === 0 && snapshotsIn(names).length > 1)
+    throw refusal(folder, `has several snapshots, but no log. ${IF_LOG_APART}`);
   const open = (name: string): DiskFile => {
     if (name === SYNCED_MARK_NAME) {
       const readAt = (offset: number, length: number) => mark.subarray(offset, offset + length);
