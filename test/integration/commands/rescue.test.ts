@@ -2,6 +2,7 @@
 /** The file in which `zkserver` saves its memory when its files are gone. `deletions.test.ts` follows it with an ensemble. */
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { ServerProcess } from './server-process.fixture.ts';
 
@@ -130,6 +131,56 @@ it.each<[string, (folder: string) => void]>([
 it('a server with its files writes none at its stop', async () => {
   const { server } = await serve();
   expect([await server.stop(), rescuesOf(server)]).toEqual([0, []]);
+});
+
+/** While the file `slow` exists, the rescue's write waits. */
+const SLOW_VOLUME = `
+  const fs = require('node:fs'), { writeFile } = fs.promises;
+  fs.promises.writeFile = async (file, data) => {
+    while (fs.existsSync('slow')) await new Promise((go) => setTimeout(go, 10));
+    return writeFile(file, data);
+  };
+  require('node:module').syncBuiltinESMExports();`;
+
+/** The server's timers wait while the file `soon` exists, so a busy machine doesn't make a repeat late. */
+const SOON = `
+  const { setTimeout: after } = globalThis;
+  globalThis.setTimeout = (run, ms, ...rest) => after(run, require('node:fs').existsSync('soon') && ms === 1000 ? 600_000 : ms, ...rest);`;
+
+async function stopInSlowRescue(signal: NodeJS.Signals, ...files: string[]) {
+  const { server } = await serve((each) => (each.preload = SLOW_VOLUME + SOON));
+  for (const name of ['slow', ...files]) fs.writeFileSync(join(server.folder, name), '');
+  remove(server.dataDir);
+  process.kill(server.pid, signal);
+  await expect.poll(() => server.log).toContain('confirms no more writes');
+  return server;
+}
+
+it.each(['SIGTERM', 'SIGINT'] as const)('a %s that comes twice does not cut the rescue short', async (signal) => {
+  const server = await stopInSlowRescue(signal, 'soon');
+  process.kill(server.pid, signal);
+  // An answer shows that it has outlived the signal.
+  expect(await server.ask('srvr')).toContain('confirms no more writes');
+  remove(join(server.folder, 'slow'));
+  await expectRecovery(server);
+});
+
+it('the same signal kills the server once a second has passed', async () => {
+  const server = await stopInSlowRescue('SIGTERM');
+  await sleep(1500);
+  await server.ask('srvr');
+  expect([await server.stop(), server.log]).toEqual([143, expect.not.stringContaining('stopped')]);
+});
+
+it('a server replaces the snapshots that a cleaner has removed, before it stops', async () => {
+  const { server } = await serve();
+  await server.stop();
+  await (await (await server.start()).connect()).create('/later');
+  await expect.poll(() => server.log).toMatch(/snapshot\.\w+ written/);
+  const folder = join(server.dataDir, 'version-2');
+  for (const name of fs.readdirSync(folder)) if (/^(snapshot\.|log\.1$)/.test(name)) remove(join(folder, name));
+  expect([await server.stop(), rescuesOf(server)]).toEqual([0, []]);
+  expect(await (await server.start()).names()).toEqual(['before', 'later']);
 });
 
 /** While the file `full` exists, a write fails after its first bytes. */

@@ -50,9 +50,9 @@ interface Outcome {
   readonly output: string;
 }
 
-async function zkserver(words: readonly string[], env: Record<string, string> = {}): Promise<Outcome> {
+async function zkserver(words: readonly string[], env: Record<string, string> = {}, cwd = folder): Promise<Outcome> {
   const child = spawn(process.execPath, [command, ...words], {
-    cwd: folder,
+    cwd,
     env: { ...process.env, ZOO_LOG_DIR: folder, ...env },
   });
   let output = '';
@@ -246,9 +246,37 @@ describe('zkserver start', () => {
 it.each([
   ['--help', /^usage: zkserver/],
   ['-h', /^usage: zkserver/],
+  ...['start', 'start-foreground', 'stop', 'restart', 'status', 'print-cmd'].flatMap((name) =>
+    ['--help', 'zoo.cfg -h'].map((words) => [`${name} ${words}`, /^usage: zkserver/]),
+  ),
   ['--version', /^Apache ZooKeeper, version \d/],
-])('zkserver %s answers, and ends with 0', async (word, answer) => {
-  expect(await zkserver([word])).toMatchObject({ code: 0, output: expect.stringMatching(answer) });
+])('zkserver %s answers, and ends with 0', async (words, answer) => {
+  expect(await zkserver(words.split(' '))).toMatchObject({ code: 0, output: expect.stringMatching(answer) });
+});
+
+it.each(['stop', 'restart'])('%s warns if the files were gone, and the run log names the rescue file', async (name) => {
+  const { file, pidFile } = await configure('a');
+  await zkserver(['start', file]);
+  pidIn(pidFile);
+  expect((await zkserver(['restart', file])).output).not.toContain('warning');
+  pidIn(pidFile);
+  rmSync(join(folder, 'a/version-2'), { recursive: true });
+  const outcome = await zkserver([name, file]);
+  if (name === 'restart') pidIn(pidFile);
+  expect(outcome).toMatchObject({ code: 0, output: expect.stringMatching(/warning: the files in .* are gone/) });
+  expect(readFileSync(join(folder, 'zookeeper.out'), 'utf8')).toContain('the memory is saved in');
+});
+
+it('stop does not look for a relative dataDir from another working folder', async () => {
+  const { file } = await configure('a');
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/dataDir=.*/, 'dataDir=data'));
+  const env = { ZOOPIDFILE: join(folder, 'pid') };
+  await zkserver(['start', file], env);
+  pidIn(env.ZOOPIDFILE);
+  expect(await zkserver(['stop', file], env, join(folder, 'a'))).toMatchObject({
+    code: 0,
+    output: expect.stringMatching(/STOPPED\n$/),
+  });
 });
 
 it('writes its run log as JSON with ZOO_LOG_FORMAT=json', async () => {

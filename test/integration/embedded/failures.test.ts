@@ -37,6 +37,17 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       test.expect(program.stderr).toBe('');
     }
 
+    it.concurrent('keeps its data if a cleaner removes the old files before its host ends', async (test) => {
+      const { start, startUntil, data } = newPlace(test);
+      const files = () => readdirSync(join(data, 'version-2'));
+      test.expect(await start(WRITES).exited).toBe(0);
+      const host = await startUntil('waits', `${CONNECT} closeOnSignals(client); console.log('waits');`);
+      await test.expect.poll(() => files().filter((name) => /^snapshot\.\w+$/.test(name))).toHaveLength(2);
+      for (const name of files()) if (/^(snapshot\.|log\.1$)/.test(name)) rmSync(join(data, 'version-2', name));
+      await host.stop('SIGTERM');
+      await startUntil('has 51', `${CONNECT} console.log('has ' + (await client.getChildren('/')).length);`);
+    });
+
     it.concurrent.for([
       ['a file in its place', (data) => writeFileSync(data, '')],
       [
@@ -190,6 +201,17 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
           test.expect(readdirSync(data)).toEqual([]);
           await (await startUntil('connected', CONNECT)).stop('SIGKILL');
           await expectRefusal(test, start(asUser(1001) + CONNECT), data, 'Run this process as its owner');
+          execFileSync('chown', ['-R', '1001:1001', data]);
+          await startUntil('connected', asUser(1001) + CONNECT);
+        });
+
+        it.concurrent("names chown after root's restore", async (test) => {
+          const { start, startUntil, command, cwd, data } = ownedPlace(test);
+          await (await startUntil('connected', asUser(1001) + CONNECT)).stop('SIGKILL');
+          test.expect(await command('zkserver', 'backup', '--to', 'backups', 'file:./data').exited).toBe(0);
+          const backup = join('backups', readdirSync(join(cwd, 'backups'))[0]);
+          test.expect(await command('zkserver', 'recover', '--from', backup, 'file:./data').exited).toBe(0);
+          await expectRefusal(test, start(asUser(1001) + CONNECT), data, 'chown -R');
           execFileSync('chown', ['-R', '1001:1001', data]);
           await startUntil('connected', asUser(1001) + CONNECT);
         });

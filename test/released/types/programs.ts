@@ -214,6 +214,9 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>
       queue.configure({ rate: { max: 1, perMs: 1, burst: 2 }, perKey: { ordered: false } });`,
   },
   '7aa7512f': {
+    "prints the name of a server's option": `
+      import type { ZooKeeperServerOptions } from 'curator-ts/server';
+      (name: keyof ZooKeeperServerOptions) => \`\${name}\`;`,
     'connects to a folder, and knows its error': `
       import { embedded } from 'curator-ts/embedded';
       zk.connect(embedded('./data'), zk.recommended).catch((error) => error instanceof zk.FolderError && error.message);`,

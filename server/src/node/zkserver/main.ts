@@ -16,7 +16,7 @@ import { memoryPlanOf } from './memory.ts';
 import { recover } from './recover.ts';
 import { answerSigns } from './signs.ts';
 import { modeOf, status } from './status.ts';
-import { type ConfigSource, ENVIRONMENT, readConfig, readZooCfg } from './zoo-cfg-file.ts';
+import { type ConfigSource, ENVIRONMENT, readConfig, readFolders, readZooCfg } from './zoo-cfg-file.ts';
 
 /**
  * The `zkserver` command, with the subcommands of Apache ZooKeeper's `zkServer.sh`. A failure prints one line on stderr
@@ -29,7 +29,7 @@ const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print
        zkserver backup --to FOLDER [--keep COUNT] file:DATA
        zkserver initialize [--configfile=zoo.cfg] [--myid=N] [--force]
        zkserver cleanup [--configfile=zoo.cfg | dataLogDir [snapDir]] -n COUNT
-       zkserver recover [--from BACKUP] [--accept-loss] [--members LIST] [--token-floor N] [zoo.cfg]
+       zkserver recover [--from BACKUP] [--accept-loss] [--members LIST] [--token-floor N] [zoo.cfg | file:DATA]
   start-foreground  serves until it is interrupted
   start             the same in the background: run log in zookeeper.out, pid file in the data folder
   stop, restart     ask the server to end, and wait for it
@@ -70,13 +70,15 @@ export async function main(words: readonly string[], httpHandlers?: readonly Htt
       console.log(`Apache ZooKeeper, version ${FULL_VERSION}`);
       return ExitCode.OK;
     }
-    if (HELP.has(command)) {
+    const run = ON_A_SERVER.get(command);
+    const isOnServer = run !== undefined || command === FOREGROUND;
+    // After a command, the bare word is the name of a file.
+    if (HELP.has(command) || (isOnServer && rest.some((word) => word !== 'help' && HELP.has(word)))) {
       console.log(USAGE);
       return ExitCode.OK;
     }
-    const run = ON_A_SERVER.get(command);
     const given = argumentsIn(rest);
-    if (given !== undefined && (run !== undefined || command === FOREGROUND)) {
+    if (given !== undefined && isOnServer) {
       const source = findConfig({ config, ...given }, { keepsDefaultData: true });
       if (run === undefined) return await startForeground(source, httpHandlers);
       const lack = ON_A_NEW_SERVER.has(command) ? undefined : lackOf(source);
@@ -124,6 +126,7 @@ const installStep = async (words: readonly string[]): Promise<void> =>
       return configuration.config;
     },
     readForStatus: async (file) => (await readZooCfg(file, { skipsSasl: true })).config,
+    dataDirOf: (file) => readFolders({ file, flags: {} }).dataDir,
     modeOf,
   });
 
