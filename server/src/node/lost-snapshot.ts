@@ -1,13 +1,17 @@
+import { join } from 'node:path';
 import type { Server } from '../server.ts';
-import { hasSnapshot } from './data-folders.ts';
+import { hasLog, hasSnapshot, versionFolder } from './data-folders.ts';
 
 /**
  * For a server that is about to stop. A cleaner of old files leaves only the log in use, and the next start can't begin
- * with that. A failure is logged. A server whose folder is gone is stranded instead.
+ * with that. A server that gets no new snapshot is stranded, as one whose folder is gone.
  */
 export async function replaceLostSnapshot(server: Server): Promise<void> {
-  if (server.checkFolders() || hasSnapshot(server.view().config.dataDir)) return;
-  // Without a leader, the tree may have uncommitted writes.
+  const { dataDir, dataLogDir } = server.view().config;
+  if (server.checkFolders() || hasSnapshot(dataDir)) return;
+  // Without a leader, the tree may have uncommitted writes. Without a log, somebody may want the next start to be empty.
   const { maintenance } = server;
-  if (maintenance !== undefined) await new Promise((resolve) => maintenance.requestSnapshot(resolve));
+  if (maintenance !== undefined && hasLog(dataLogDir))
+    await new Promise((resolve) => maintenance.requestSnapshot(resolve));
+  if (!hasSnapshot(dataDir)) server.checkFolders(join(versionFolder(dataDir), 'snapshot.*'));
 }

@@ -115,9 +115,15 @@ describe('recover, with the folder as its last word', () => {
     ['a second folder', '--data-dir other file:./data', 'without --data-dir'],
     ["a server's variable", 'file:./data', 'without ZOO_DATA_LOG_DIR', { ZOO_DATA_LOG_DIR: 'log' }],
     ["a member's folder", 'file:./data', 'name its zoo.cfg'],
+    ['a folder whose log lies elsewhere', 'file:./data', 'no log: name its zoo.cfg'],
   ])('refuses %s, and changes nothing', async ([title, words, remedy, env]) => {
     const { run, at, cwd } = await prepare();
     if (title === "a member's folder") fs.writeFileSync(at('data/myid'), '1');
+    if (title.includes('lies elsewhere')) {
+      fs.rmSync(at('data/version-2'), { recursive: true });
+      fs.mkdirSync(at('data/version-2'));
+      for (const name of ['snapshot.0', 'snapshot.5']) fs.writeFileSync(at(`data/version-2/${name}`), '');
+    }
     const before = fs.readdirSync(cwd, { recursive: true });
     expect(await run(`zkserver recover ${words}`, env)).toMatch(new RegExp(`^1 .*${remedy}`));
     expect(fs.readdirSync(cwd, { recursive: true })).toEqual(before);

@@ -172,15 +172,41 @@ it('the same signal kills the server once a second has passed', async () => {
   expect([await server.stop(), server.log]).toEqual([143, expect.not.stringContaining('stopped')]);
 });
 
-it('a server replaces the snapshots that a cleaner has removed, before it stops', async () => {
+/** In its second life, the server has no snapshot, and not its first log. */
+async function afterCleaner({ hasLog = true } = {}) {
   const { server } = await serve();
   await server.stop();
-  await (await (await server.start()).connect()).create('/later');
+  await server.start();
+  if (hasLog) await server.connect();
   await expect.poll(() => server.log).toMatch(/snapshot\.\w+ written/);
   const folder = join(server.dataDir, 'version-2');
-  for (const name of fs.readdirSync(folder)) if (/^(snapshot\.|log\.1$)/.test(name)) remove(join(folder, name));
+  const lost = fs.readdirSync(folder).filter((name) => !hasLog || /^(snapshot\.|log\.1$)/.test(name));
+  for (const name of lost) remove(join(folder, name));
+  return { server, folder };
+}
+
+it('a server replaces the snapshots that a cleaner has removed, before it stops', async () => {
+  const { server } = await afterCleaner();
   expect([await server.stop(), rescuesOf(server)]).toEqual([0, []]);
-  expect(await (await server.start()).names()).toEqual(['before', 'later']);
+  expect(await (await server.start()).names()).toEqual(['before']);
+});
+
+it('a server that can not replace its snapshots saves its memory', async () => {
+  const { server, folder } = await afterCleaner();
+  const zxid = /Zxid: 0x(\w+)/.exec(await server.ask('srvr'))[1];
+  // A folder of that name makes the write fail, also for root.
+  const blocker = join(folder, `unfinished-snapshot.${zxid}`);
+  fs.mkdirSync(blocker);
+  await server.stop();
+  remove(blocker);
+  await expectRecovery(server);
+});
+
+it('a server does not fill a folder again that was emptied, but saves its memory', async () => {
+  const { server, folder } = await afterCleaner({ hasLog: false });
+  await server.stop();
+  expect(fs.readdirSync(folder)).toEqual([]);
+  await expectRecovery(server);
 });
 
 /** While the file `full` exists, a write fails after its first bytes. */

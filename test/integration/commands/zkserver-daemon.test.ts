@@ -254,16 +254,23 @@ it.each([
   expect(await zkserver(words.split(' '))).toMatchObject({ code: 0, output: expect.stringMatching(answer) });
 });
 
-it.each(['stop', 'restart'])('%s warns if the files were gone, and the run log names the rescue file', async (name) => {
-  const { file, pidFile } = await configure('a');
-  await zkserver(['start', file]);
-  pidIn(pidFile);
-  expect((await zkserver(['restart', file])).output).not.toContain('warning');
-  pidIn(pidFile);
-  rmSync(join(folder, 'a/version-2'), { recursive: true });
-  const outcome = await zkserver([name, file]);
-  if (name === 'restart') pidIn(pidFile);
-  expect(outcome).toMatchObject({ code: 0, output: expect.stringMatching(/warning: the files in .* are gone/) });
+it.each([
+  ['stop', 'a/version-2', /zkserver-rescue-.* has the memory/],
+  ['restart', 'a/version-2', /zkserver-rescue-.* has the memory/],
+  ['restart', 'a/version-2/log.1', /zkserver-rescue-.* has the memory/],
+  ['restart', 'a', /the files in .* are gone. The run log may name a rescue file/],
+])('%s warns after the deletion of %s', async (name, lost, warning) => {
+  const { file, port } = await configure('a');
+  const env = { ZOOPIDFILE: join(folder, 'pid'), TMPDIR: folder };
+  await zkserver(['start', file], env);
+  pidIn(env.ZOOPIDFILE);
+  expect((await zkserver(['restart', file], env)).output).not.toContain('warning');
+  pidIn(env.ZOOPIDFILE);
+  (await RawConnection.withSession(port)).connection.destroy();
+  rmSync(join(folder, lost), { recursive: true });
+  const { output } = await zkserver([name, file], env);
+  if (output.includes('STARTED')) pidIn(env.ZOOPIDFILE);
+  expect(output).toMatch(warning);
   expect(readFileSync(join(folder, 'zookeeper.out'), 'utf8')).toContain('the memory is saved in');
 });
 

@@ -430,23 +430,20 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       await writes.expectAll([host]);
     });
 
-    it('looks for the files of a running server where its edited dataDir is', async () => {
+    it('saves a server whose folder was moved under it, and finds its files there after the restart', async () => {
       const [host] = HOSTS;
       await startMachines([host]);
       await setUp([host]);
       const writes = ledger();
       await writes.write('before-the-move');
-      // Java's properties allow a colon, spaces and the line ends of Windows.
-      const edit = `sed -i "s#^dataDir=.*#  dataDir : ${HOME}/moved \\r#" ${HOME}/zoo.cfg`;
-      const move = `systemctl stop zkserver && sudo mv ${HOME}/data ${HOME}/moved && sudo mkdir ${HOME}/data`;
-      await on(host, `sudo ${move} && sudo ${edit} && sudo systemctl start zkserver`);
-      await untilServing([host]);
+      const edit = `sed -i "s#^dataDir=.*#dataDir=${HOME}/moved#" ${HOME}/zoo.cfg`;
+      await on(host, `sudo mv ${HOME}/data ${HOME}/moved && sudo ${edit}`);
+      expect(await install(host)).toContain('The files of the running server are gone. From its memory: saved');
+      await writes.expectAll([host]);
       const pid = () => on(host, 'pgrep -f "zkserver.* [s]tart-foreground"');
       const before = await pid();
       expect(await install(host)).not.toContain('are gone');
       expect(await pid()).toBe(before);
-      await on(host, `sudo sh -c "rm ${HOME}/moved/version-2/snapshot.*"`);
-      expect(await install(host)).toContain('The files of the running server are gone. From its memory: saved');
     });
 
     it('changes nothing for invalid settings, and checks those that will count', async () => {

@@ -212,6 +212,15 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
           const backup = join('backups', readdirSync(join(cwd, 'backups'))[0]);
           test.expect(await command('zkserver', 'recover', '--from', backup, 'file:./data').exited).toBe(0);
           await expectRefusal(test, start(asUser(1001) + CONNECT), data, 'chown -R');
+          const zkserver = join(cwd, '../node_modules/curator-ts/dist/zkserver.js');
+          const serve = ['start-foreground', '--data-dir', 'data', '--host', '127.0.0.1', '--port', '0'];
+          for (const words of [serve, ['recover', 'file:./data'], ['backup', '--to', 'more', 'file:./data']]) {
+            const run = start(
+              `${asUser(1001)} process.argv.push(...${JSON.stringify(words)}); await import('${zkserver}');`,
+            );
+            await run.exited;
+            test.expect(run.stderr, words[0]).toMatch(/^(?!.*port).*EACCES.*chown -R/s);
+          }
           execFileSync('chown', ['-R', '1001:1001', data]);
           await startUntil('connected', asUser(1001) + CONNECT);
         });

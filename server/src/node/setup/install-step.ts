@@ -17,7 +17,6 @@ interface Commands {
   /** @throws ConfigError if a start would refuse the settings */
   readForStart(file: string): Promise<ServerConfig>;
   readForStatus(file: string): Promise<ServerConfig>;
-  dataDirOf(file: string): string;
   /** @returns `Mode: leader`, for example */
   modeOf(config: ServerConfig): Promise<string | undefined>;
 }
@@ -25,9 +24,8 @@ interface Commands {
 /** Without words it does nothing, which tells the script that this version has the command. */
 export async function installStep([step, file, ...rest]: readonly string[], commands: Commands): Promise<void> {
   if (step === undefined) return;
-  if (file === undefined || rest.length > 0 || !['check', 'state', 'data-dir'].includes(step))
+  if (file === undefined || rest.length > 0 || (step !== 'check' && step !== 'state'))
     throw new ToolError('install-step is only for the install.sh of "zkserver setup"');
-  if (step === 'data-dir') return console.log(commands.dataDirOf(file));
   if (step === 'check') return checkCertificates(await commands.readForStart(file));
   console.log(await stateOf(await commands.readForStatus(file), commands));
 }

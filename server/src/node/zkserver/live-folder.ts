@@ -16,10 +16,11 @@ import { snapshotsIn } from '../../storage/snapshot-format.ts';
 import { StorageError } from '../../storage/storage-error.ts';
 import { SYNCED_MARK_NAME } from '../../storage/synced-mark.ts';
 import type { ReadableFile } from '../../storage/txn-log-reader.ts';
-import { versionFolder } from '../data-folders.ts';
+import { hasLogElsewhere, versionFolder } from '../data-folders.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { nodeGzip } from '../gzip.ts';
 import { OpenedFile } from '../readable-file.ts';
+import { ifForbidden } from './forbidden-file.ts';
 import { myidFileIn } from './myid-file.ts';
 
 /** A purge may remove a listed file. A log that begins after the mark was read may look damaged while it is written. */
@@ -50,7 +51,8 @@ const refusal = (folder: string, why: string): ToolError =>
 
 function remedyOf(error: unknown): string {
   if (error instanceof StorageError) return '. See "When a folder fails" in the manual';
-  return codeOf(error) === 'EACCES' ? '. Run this command as its owner' : '';
+  const advice = ifForbidden(error);
+  return advice === undefined ? '' : `. ${advice}`;
 }
 
 function viewOf(folder: string): Disk {
@@ -65,9 +67,7 @@ function viewOf(folder: string): Disk {
   if (existsSync(myidFileIn(folder))) throw refusal(folder, `belongs to a member of an ensemble. ${USE_SERVER}`);
   if (!hasLogs && existsSync(join(folder, LOG_NOTE_NAME)))
     throw refusal(folder, `lacks its log, which is in a dataLogDir. ${USE_SERVER}`);
-  // Apache's server leaves no note. A recovery and a restore leave one snapshot, and only logged writes lead to another.
-  if (!hasLogs && mark.length === 0 && snapshotsIn(names).length > 1)
-    throw refusal(folder, `has several snapshots, but no log. ${IF_LOG_APART}`);
+  if (hasLogElsewhere(names)) throw refusal(folder, `has several snapshots, but no log. ${IF_LOG_APART}`);
   const open = (name: string): DiskFile => {
     if (name === SYNCED_MARK_NAME) {
       const readAt = (offset: number, length: number) => mark.subarray(offset, offset + length);

@@ -10,13 +10,14 @@ import { cleanup } from './cleanup.ts';
 import { CONFIG_FLAGS, type ConfigArguments, findConfig, lackOf } from './config-source.ts';
 import { printCommand, start, stop } from './daemon.ts';
 import { ExitCode } from './exit-code.ts';
+import { ifForbidden } from './forbidden-file.ts';
 import { startForeground } from './foreground.ts';
 import { initialize } from './initialize.ts';
 import { memoryPlanOf } from './memory.ts';
 import { recover } from './recover.ts';
 import { answerSigns } from './signs.ts';
 import { modeOf, status } from './status.ts';
-import { type ConfigSource, ENVIRONMENT, readConfig, readFolders, readZooCfg } from './zoo-cfg-file.ts';
+import { type ConfigSource, ENVIRONMENT, readConfig, readZooCfg } from './zoo-cfg-file.ts';
 
 /**
  * The `zkserver` command, with the subcommands of Apache ZooKeeper's `zkServer.sh`. A failure prints one line on stderr
@@ -89,7 +90,7 @@ export async function main(words: readonly string[], httpHandlers?: readonly Htt
       return await run(source);
     }
   } catch (error) {
-    console.error(toError(error).message);
+    console.error([toError(error).message, ifForbidden(error) ?? []].flat().join('\n'));
     return error instanceof ConfigError && tool === undefined ? ExitCode.BAD_INVOCATION : ExitCode.FAILED;
   }
   console.error(USAGE);
@@ -126,7 +127,6 @@ const installStep = async (words: readonly string[]): Promise<void> =>
       return configuration.config;
     },
     readForStatus: async (file) => (await readZooCfg(file, { skipsSasl: true })).config,
-    dataDirOf: (file) => readFolders({ file, flags: {} }).dataDir,
     modeOf,
   });
 

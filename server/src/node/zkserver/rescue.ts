@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { readdirSync, statSync } from 'node:fs';
 import { open, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { isAbsolute, join, resolve } from 'node:path';
@@ -15,6 +16,7 @@ import type { ConfigSource } from './zoo-cfg-file.ts';
 
 /** Neither we nor Apache ZooKeeper take such a name for a snapshot's. */
 const PREFIX = 'zkserver-rescue-';
+const FINISHED = new RegExp(`^${PREFIX}[^.]+$`);
 const FIRST_PAUSE_MS: Millis = 1000;
 const PAUSE_MS_MAX: Millis = 60_000;
 
@@ -87,6 +89,17 @@ export class Rescue implements Rescuer {
     const saved = `the memory is saved in ${file}: ${database.tree.nodeCount} znodes, up to zxid ${zxid}`;
     this.#runLog.error(`${saved}. ${howToRecover(file, config, this.#source)}`);
     return file;
+  }
+}
+
+/** The path of the newest one. */
+export function rescueFileIn(folder: string): string | undefined {
+  try {
+    const files = readdirSync(folder).flatMap((name) => (FINISHED.test(name) ? join(folder, name) : []));
+    return files.sort((one, other) => statSync(other).mtimeMs - statSync(one).mtimeMs)[0];
+  } catch {
+    // The folder is gone, or closed to this user.
+    return undefined;
   }
 }
 
