@@ -109,6 +109,17 @@ describe('an ensemble that has moved', () => {
   it('serves with the version that its log names, keeps its sessions, and can change again', () =>
     expectToMove(LAYOUTS[0]));
 
+  it('takes that version from the name of its dynamicConfigFile', async () => {
+    const { original, other } = await twoSites(LAYOUTS[0]);
+    original.stop(...ALL);
+    for (const id of ALL) {
+      other.folder(id).place('members.200000000', Buffer.from(elsewhere(lines(...ALL)).join('\n')));
+      other.place(id, ['dynamicConfigFile=/conf/members.200000000']);
+    }
+    await other.start(...ALL);
+    expect(await other.at(1, (client) => client.exists('/orders'))).toBeDefined();
+  });
+
   it.each(LAYOUTS.slice(1))(`does so with ${TITLE}`, { tags: ['long'] }, expectToMove);
 });
 
@@ -125,13 +136,33 @@ describe('a member is no copy', () => {
     expect(ALL.map(original.mode).sort()).toEqual(['follower', 'follower', 'leader']);
   });
 
-  it('if it has moved alone, and its settings name the other members', async () => {
-    const { original, other } = await twoSites(LAYOUTS[0]);
-    original.stop(3);
-    await original.world.runFor(SETTLE_MS);
-    await original.change(1, { joining: elsewhere(lines(3)) });
-    other.place(3, [...lines(1, 2), ...elsewhere(lines(3))]);
+  async function moveThird() {
+    const sites = await twoSites(LAYOUTS[0]);
+    sites.original.stop(3);
+    await sites.original.world.runFor(SETTLE_MS);
+    await sites.original.change(1, { joining: elsewhere(lines(3)) });
+    return sites;
+  }
+
+  it.each([
+    ['the other members', [...lines(1, 2), ...elsewhere(lines(3))]],
+    ['only the hosts to which the others will move', elsewhere(lines(...ALL))],
+  ])('if a reconfig has moved it, and its settings name %s', async (_, list) => {
+    const { original, other } = await moveThird();
+    other.place(3, list);
     await other.start(3);
     expect(other.mode(3)).toBe('follower');
+    expect(original.log).not.toContain('stays out');
+  });
+
+  it('if a reconfig has moved it, and a stranger has its former address', async () => {
+    const { original, other } = await moveThird();
+    original.data(3).replaceWith(new Map());
+    original.folder(3).replaceWith(new Map());
+    original.place(3, lines(3));
+    await original.start(3);
+    await other.start(3);
+    expect([original.mode(3), other.mode(3)]).toEqual(['leader', 'follower']);
+    expect(original.log).not.toContain('stays out');
   });
 });
