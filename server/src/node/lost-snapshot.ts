@@ -7,11 +7,12 @@ import { hasLog, hasSnapshot, versionFolder } from './data-folders.ts';
  * with that. A server that gets no new snapshot is stranded, as one whose folder is gone.
  */
 export async function replaceLostSnapshot(server: Server): Promise<void> {
-  const { dataDir, dataLogDir } = server.view().config;
+  const { dataDir, dataLogDir, trustEmptySnapshot } = server.view().config;
   if (server.checkFolders() || hasSnapshot(dataDir)) return;
   // Without a leader, the tree may have uncommitted writes. Without a log, somebody may want the next start to be empty.
   const { maintenance } = server;
   if (maintenance !== undefined && hasLog(dataLogDir))
     await new Promise((resolve) => maintenance.requestSnapshot(resolve));
-  if (!hasSnapshot(dataDir)) server.checkFolders(join(versionFolder(dataDir), 'snapshot.*'));
+  const canStart = hasSnapshot(dataDir) || (trustEmptySnapshot && hasLog(dataLogDir));
+  if (!canStart) server.checkFolders(join(versionFolder(dataDir), 'snapshot.*'));
 }

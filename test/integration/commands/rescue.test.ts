@@ -209,6 +209,16 @@ it('a server does not fill a folder again that was emptied, but saves its memory
   await expectRecovery(server);
 });
 
+it('a member that has begun with logs alone writes no file, if it stops before it has a leader', async () => {
+  const { server: alone } = await serve();
+  await alone.stop();
+  const [member] = await ServerProcess.three();
+  fs.cpSync(join(alone.dataDir, 'version-2/log.1'), join(member.dataDir, 'version-2/log.1'));
+  fs.appendFileSync(member.zooCfg, 'snapshot.trust.empty=true\n');
+  expect([await (await member.start()).stop(), rescuesOf(member)]).toEqual([0, []]);
+  expect(member.log).not.toContain('ERROR');
+});
+
 /** While the file `full` exists, a write fails after its first bytes. */
 const FULL_VOLUME = `
   const fs = require('node:fs'), { writeFile } = fs.promises;

@@ -255,9 +255,9 @@ it.each([
 });
 
 it.each([
-  ['stop', 'a/version-2', /zkserver-rescue-.* has the memory/],
-  ['restart', 'a/version-2', /zkserver-rescue-.* has the memory/],
-  ['restart', 'a/version-2/log.1', /zkserver-rescue-.* has the memory/],
+  ['stop', 'a/version-2', /its memory is saved in .*zkserver-rescue-/],
+  ['restart', 'a/version-2', /its memory is saved in .*zkserver-rescue-/],
+  ['restart', 'a/version-2/log.1', /its memory is saved in .*zkserver-rescue-/],
   ['restart', 'a', /the files in .* are gone. The run log may name a rescue file/],
 ])('%s warns after the deletion of %s', async (name, lost, warning) => {
   const { file, port } = await configure('a');
@@ -272,6 +272,19 @@ it.each([
   if (output.includes('STARTED')) pidIn(env.ZOOPIDFILE);
   expect(output).toMatch(warning);
   expect(readFileSync(join(folder, 'zookeeper.out'), 'utf8')).toContain('the memory is saved in');
+});
+
+it('stop does not name a rescue file from which the server was recovered', async () => {
+  const { file, port, pidFile } = await configure('a');
+  await zkserver(['start', file]);
+  pidIn(pidFile);
+  (await RawConnection.withSession(port)).connection.destroy();
+  rmSync(join(folder, 'a/version-2'), { recursive: true });
+  const [, rescue] = /saved in (\S+)\. /.exec((await zkserver(['stop', file])).output);
+  expect(await zkserver(['recover', '--from', rescue, file])).toMatchObject({ code: 0 });
+  await zkserver(['start', file]);
+  pidIn(pidFile);
+  expect((await zkserver(['stop', file])).output).toMatch(/STOPPED\n$/);
 });
 
 it('stop does not look for a relative dataDir from another working folder', async () => {

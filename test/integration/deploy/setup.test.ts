@@ -443,6 +443,9 @@ describe.skipIf(isSkipped('setup', ['sudo', 'systemd-analyze', 'curl', 'pgrep'],
       const pid = () => on(host, 'pgrep -f "zkserver.* [s]tart-foreground"');
       const before = await pid();
       expect(await install(host)).not.toContain('are gone');
+      // A server that was stopped for the move has left no myid behind.
+      await on(host, `sudo rm ${HOME}/data/myid`);
+      expect(await install(host)).not.toContain('are gone');
       expect(await pid()).toBe(before);
     });
 

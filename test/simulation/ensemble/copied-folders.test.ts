@@ -155,6 +155,15 @@ describe('a member is no copy', () => {
     expect(original.log).not.toContain('stays out');
   });
 
+  it('once a reconfig has moved it, although it has started before that', async () => {
+    const { original, other } = await twoSites(LAYOUTS[0]);
+    original.stop(3);
+    await other.start(3);
+    expect(other.whyOut(3)).toMatch(BOTH_WAYS);
+    await original.change(1, { joining: elsewhere(lines(3)) });
+    expect(other.mode(3)).toBe('follower');
+  });
+
   it('if a reconfig has moved it, and a stranger has its former address', async () => {
     const { original, other } = await moveThird();
     original.data(3).replaceWith(new Map());

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { readdirSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { open, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { isAbsolute, join, resolve } from 'node:path';
@@ -10,6 +10,7 @@ import type { ServerConfig } from '../../config/config.ts';
 import type { Millis, RunLog } from '../../ports.ts';
 import { IN_THE_MANUAL } from '../../storage/health/folder-watch.ts';
 import { snapshotSlices } from '../../storage/snapshot-writer.ts';
+import { namesIn, versionFolder } from '../data-folders.ts';
 import type { Rescuer } from '../zookeeper-server.ts';
 import { myidFileIn } from './myid-file.ts';
 import type { ConfigSource } from './zoo-cfg-file.ts';
@@ -92,13 +93,20 @@ export class Rescue implements Rescuer {
   }
 }
 
-/** The path of the newest one. */
-export function rescueFileIn(folder: string): string | undefined {
+/** The path of a rescue file in `dataDir`, unless a server has written there since: the file would lack those writes. */
+export function newRescueFile({
+  dataDir,
+  dataLogDir,
+}: Pick<ServerConfig, 'dataDir' | 'dataLogDir'>): string | undefined {
+  const filesIn = (folder: string, name: RegExp): string[] =>
+    namesIn(folder).flatMap((each) => (name.test(each) ? join(folder, each) : []));
   try {
-    const files = readdirSync(folder).flatMap((name) => (FINISHED.test(name) ? join(folder, name) : []));
-    return files.sort((one, other) => statSync(other).mtimeMs - statSync(one).mtimeMs)[0];
+    const rescues = filesIn(dataDir, FINISHED);
+    const history = [dataDir, dataLogDir].flatMap((each) => filesIn(versionFolder(each), /^(log|snapshot)\./));
+    const [newest] = [...rescues, ...history].sort((one, other) => statSync(other).mtimeMs - statSync(one).mtimeMs);
+    return rescues.find((each) => each === newest);
   } catch {
-    // The folder is gone, or closed to this user.
+    // A folder is closed to this user, or the next server has removed a file.
     return undefined;
   }
 }

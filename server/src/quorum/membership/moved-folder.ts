@@ -10,7 +10,8 @@ export const IF_COPY = 'If its folder is a copy, make a new ensemble of it with 
 export function ifCopyOrMove({ committed, proposed = committed }: Pick<Membership, 'committed' | 'proposed'>): string {
   // With the start of the next epoch, a member that has missed the last change most likely names the same number.
   const version = (((proposed.version >> 32n) + 1n) << 32n).toString(16);
-  return `${IF_COPY}. If the whole ensemble has moved, add the line version=${version} to the settings of every member`;
+  const how = `add the line version=${version} to the settings of every member, or end the name of its dynamicConfigFile in .${version}`;
+  return `${IF_COPY}. If the whole ensemble has moved, ${how}`;
 }
 
 /** Whether `list` puts this server on another host than the settings do, among members that they don't name. */
