@@ -5,6 +5,10 @@ const words = (text: string): string[] => text.split(/\s+/);
  * its report, without the package. A feature is no reason for an entry.
  */
 export const CORRECTED_TYPES: Readonly<Record<string, readonly string[]>> = {
+  bbaebbe1: [
+    // No entry point exports the symbol, and among the keys it broke programs of 0.4.0.
+    'ZooKeeperServerOptions.[RESCUER]: is gone',
+  ],
   fe3923a: [
     // The type promised a version that no later release can have.
     'VERSION: was "0.1.0", is string',
