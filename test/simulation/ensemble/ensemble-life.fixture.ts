@@ -12,7 +12,7 @@ import { CallChecker } from '../../support/simulator/checkers/calls.ts';
 import { DurabilityChecker } from '../../support/simulator/checkers/durability.ts';
 import { ExpiryChecker } from '../../support/simulator/checkers/expiry.ts';
 import { HistoryChecker } from '../../support/simulator/checkers/history.ts';
-import { needsRestart, waitsForLaggard } from '../../support/simulator/checkers/membership.ts';
+import { changeOf, needsRestart, waitsForLaggard } from '../../support/simulator/checkers/membership.ts';
 import { HistoryModel } from '../../support/simulator/checkers/model.ts';
 import { type ObservedServer, SimulatedEnsemble } from '../../support/simulator/ensemble.ts';
 import { EnsembleMarks } from '../../support/simulator/ensemble-marks.ts';
@@ -107,6 +107,7 @@ class EnsembleLife {
   readonly #lossRate: number;
   readonly #disk: Partial<DiskOptions>;
   readonly #story: Story;
+  readonly #activations: { name: string; atMs: number; change: bigint }[] = [];
   readonly #history: HistoryChecker;
   readonly #durability: DurabilityChecker;
   readonly #expiry = new ExpiryChecker({ tickMs: TICK_MS });
@@ -250,8 +251,14 @@ class EnsembleLife {
   /** Restarts a member that rightly asks for it, as an operator would. */
   #mayStayOut(name: string, line: string): boolean {
     const ensemble = this.#ensemble;
-    if (!needsRestart(ensemble.running, name, line)) return waitsForLaggard(ensemble.running, name, line);
     const member = ensemble.running.find((server) => server.name === name);
+    const { nowMs } = this.world;
+    if (member !== undefined && line.startsWith('the members are now'))
+      this.#activations.push({ name, atMs: nowMs, change: changeOf(member) });
+    const changeAtRollCall = (rival: string): bigint =>
+      this.#activations.findLast((each) => each.name === rival && each.atMs <= nowMs - 1000)?.change ?? 0n;
+    if (!needsRestart(ensemble.running, name, line))
+      return waitsForLaggard(ensemble.running, { name, line }, changeAtRollCall);
     this.world.at(this.world.nowMs + RESTARTED_AFTER_MS, () => {
       if (!ensemble.running.some((server) => server === member)) return;
       ensemble.kill(name);

@@ -69,10 +69,13 @@ async function live(seed: number) {
     if (copying < 0.3) site.start('copy', site.volume(original), { myid: Number(original.slice(1)) });
     else if (copying < 0.6) {
       site.start(original.replace('s', 'x'), withoutLists(site.volume(original)), { listed: staging });
-      await site.ticks(pick([0, 4]));
-      site.stop(original);
-      await site.ticks(8);
-      site.start(original);
+      await site.ticks(pick([0.1, 4]));
+      // Leftover members may serve while a single voter is down, as their log says.
+      if (site.server(original).view().ensemble.ensemble.voters.length > 1) {
+        site.stop(original);
+        await site.ticks(8);
+        site.start(original);
+      }
     }
     await site.ticks(QUIET_TICKS);
     site.requireOneTree();

@@ -90,12 +90,18 @@ export class MembershipChecker implements Onlooker {
 /**
  * Whether a member logs that it stays out because of a server that has missed its reconfig. That server looks like one that
  * was rolled back, until it notices that its leader is gone. LIVENESS requires that the member then serves.
+ * @param changeAtRollCall the change that a server had a second ago. The member waits that long for other answers before it logs
  */
-export function waitsForLaggard(servers: readonly ObservedServer[], name: string, line: string): boolean {
+export function waitsForLaggard(
+  servers: readonly ObservedServer[],
+  { name, line }: { readonly name: string; readonly line: string },
+  changeAtRollCall: (name: string) => bigint,
+): boolean {
   const id = /^this server stays out: .* of server (\d+)\. If a reconfig has just taken place, wait/.exec(line)?.[1];
   if (id === undefined) return false;
   const [member, rival] = [name, `s${id}`].map((wanted) => servers.find((server) => server.name === wanted));
-  return member !== undefined && rival !== undefined && changeOf(rival) < changeOf(member);
+  if (member === undefined || rival === undefined) return false;
+  return [changeOf(rival), changeAtRollCall(rival.name)].some((change) => change < changeOf(member));
 }
 
 /**

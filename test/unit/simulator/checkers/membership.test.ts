@@ -31,10 +31,13 @@ it('lets a member stay out only beside a server that has missed its reconfig', (
   const servers = [withList('s1', zxid(1, 4)), withList('s2', zxid(1, 9)), withList('s3', zxid(1, 9))];
   const line = (id: number, rest = '. If a reconfig has just taken place, wait: it may only lag behind.') =>
     `this server stays out: another ensemble runs at s${id}:3888, the address of server ${id}${rest}`;
-  expect(waitsForLaggard(servers, 's3', line(1))).toBe(true);
-  expect(waitsForLaggard(servers, 's3', line(2))).toBe(false);
-  expect(waitsForLaggard(servers, 's1', line(2))).toBe(false);
-  expect(waitsForLaggard(servers, 's3', line(1, ', and has a quorum.'))).toBe(false);
+  const waits = (name: string, text: string, earlier = zxid(1, 9)) =>
+    waitsForLaggard(servers, { name, line: text }, () => earlier);
+  expect(waits('s3', line(1))).toBe(true);
+  expect(waits('s3', line(2))).toBe(false);
+  expect(waits('s3', line(2), zxid(1, 4))).toBe(true);
+  expect(waits('s1', line(2))).toBe(false);
+  expect(waits('s3', line(1, ', and has a quorum.'))).toBe(false);
 });
 
 it('lets a member ask for a restart only after a change, and while its tree has shown no list', () => {
