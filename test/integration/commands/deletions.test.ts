@@ -256,7 +256,12 @@ const DELETIONS: readonly Deletion[] = [
   },
   {
     name: 'a copied folder asks for zkserver recover, which asks to empty the other members',
-    sources: ['quorum/guard/admission.ts', 'quorum/membership/list-store.ts', 'node/zkserver/recover.ts'],
+    sources: [
+      'quorum/membership/moved-folder.ts',
+      'quorum/guard/admission.ts',
+      'quorum/membership/list-store.ts',
+      'node/zkserver/recover.ts',
+    ],
     async follow({ hurt }) {
       const [second, third, copy] = await ConfiguredServer.three('reconfigEnabled=true');
       for (const folder of ['dataDir', 'dataLogDir'])

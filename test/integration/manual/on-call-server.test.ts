@@ -1,7 +1,7 @@
 /** Plays each symptom of a server in docs/operate/on-call.md, and compares the lines of the page with the real ones. */
 // @module-tag long
 
-import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, type TestContext, test } from 'vitest';
@@ -80,10 +80,10 @@ const metrics = (server: ZooKeeperServer): Promise<string> => get(server.prometh
 const metric = async (server: ZooKeeperServer, name: string): Promise<number> =>
   Number(new RegExp(`^${name} (.*)`, 'm').exec(await metrics(server))?.[1]);
 
-async function startEnsemble() {
+async function startEnsemble(...more: string[]) {
   const ports = await freePorts(6);
   const members = [1, 2, 3].map((id) => `server.${id}=127.0.0.1:${ports[id - 1]}:${ports[id + 2]}`);
-  const settings = [...members, 'tickTime=500'];
+  const settings = [...members, 'tickTime=500', ...more];
   const all = await Promise.all([1, 2, 3].map((id) => start(settings, id)));
   const states = () => Promise.all(all.map(ready));
   await expect
@@ -135,6 +135,32 @@ const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
     expect(await get(follower.prometheusAddress, '/ready')).toMatch(/^503 /);
     expect(await get(follower.adminAddress, '/commands/ruok')).toMatch(/^200 /);
     expect([await metric(follower, 'quorum_size'), await metric(follower, 'leader_uptime')]).toEqual([3, Number.NaN]);
+  },
+  // `simulation/ensemble/unfinished-change.test.ts` stages the stalls, and follows the steps.
+  'No leader after an interrupted reconfig': async () => {
+    const { leader, settings, idOf } = await startEnsemble('reconfigEnabled=true', 'skipACL=yes');
+    await using client = await connect(leader.connectString);
+    const ports = await freePorts(3);
+    const listed = settings.slice(0, 3).map((line, at) => `${line};127.0.0.1:${ports[at]}`);
+    // The change moves the client ports, which may cost the reply.
+    await client.reconfig({ newMembers: listed }).catch(() => undefined);
+    const ofLists = () =>
+      entries.flatMap(
+        ({ myid, msg }) => (myid === idOf(leader) && /^(a change needs|the members are now)/.exec(msg)?.[0]) || [],
+      );
+    await expect.poll(() => ofLists().slice(-2)).toEqual(['a change needs', 'the members are now']);
+  },
+  "A member refuses its leader's epoch": async () => {
+    const { leader, follower, settings, idOf } = await startEnsemble();
+    const [id, leaderId] = [idOf(follower), idOf(leader)];
+    await follower.close();
+    const file = join(folder, `${id}/version-2/acceptedEpoch`);
+    writeFileSync(file, String(Number(readFileSync(file, 'utf8')) + 1));
+    const returned = await start(settings, id);
+    await untilLogged({ myid: id, msg: expect.stringContaining('restart the leader') });
+    await leader.close();
+    await start(settings, leaderId);
+    await expect.poll(() => ready(returned)).toMatch(/^200 /);
   },
   'A member stays out, or had another tree': async () => {
     const [old, next] = [await startEnsemble(), [] as ZooKeeperServer[]];
