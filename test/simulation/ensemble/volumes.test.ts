@@ -56,6 +56,7 @@ async function live(seed: number) {
   for (let mistakes = 0; mistakes < 4; mistakes++) {
     await work();
     const intact = new Set(site.serving);
+    const [list] = site.serving.map((name) => site.server(name).view().ensemble.ensemble);
     for (const name of names.filter(() => random.next() < 0.4)) {
       const own = shelf.filter((each) => each.name === name);
       const kind = random.next();
@@ -86,8 +87,9 @@ async function live(seed: number) {
         .view()
         .ensemble.ensemble.member(Number(original.slice(1)));
     expect(site.serving.filter((name) => !names.includes(name) && isListed(name))).toEqual([]);
-    // One tree is easy to have if nobody serves.
-    if (intact.size > names.length / 2) expect(site.serving).toEqual(expect.arrayContaining([...intact]));
+    // One tree is easy to have if nobody serves. Servers that follow without a vote are no quorum, however many they are.
+    if (intact.size > names.length / 2 && list.hasQuorum((voter) => intact.has(`s${voter}`)))
+      expect(site.serving).toEqual(expect.arrayContaining([...intact]));
     for (const name of ['copy', ...staging]) site.stop(name);
   }
 
