@@ -81,7 +81,9 @@ export class HistoryGuard {
 
   get #standing(): Standing {
     const { self, peer, file } = this.#options;
-    const needsNobody = peer.membership.hasQuorum((voter) => voter === self) && !peer.abstains;
+    // A single voter elects another server if that one has a change which it lacks. It then needs the new voters.
+    const waitsForOther = (peer.leader ?? self) !== self;
+    const needsNobody = peer.membership.hasQuorum((voter) => voter === self) && !peer.abstains && !waitsForOther;
     if (peer.role === 'leader' || peer.role === 'follower') return 'serving';
     if (needsNobody && !file.newest.differs && this.#admission.whyOut === undefined) return 'serving';
     return this.#admission.hasServed ? 'served' : 'new';
