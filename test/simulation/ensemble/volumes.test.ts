@@ -56,12 +56,14 @@ async function live(seed: number) {
   for (let mistakes = 0; mistakes < 4; mistakes++) {
     await work();
     const intact = new Set(site.serving);
+    const restarted = new Set<string>();
     const [list] = site.serving.map((name) => site.server(name).view().ensemble.ensemble);
     for (const name of names.filter(() => random.next() < 0.4)) {
       const own = shelf.filter((each) => each.name === name);
       const kind = random.next();
       const volume = kind < 0.5 ? pick(own).volume : kind < 0.7 ? pick(shelf).volume : kind < 0.8 ? EMPTY : undefined;
       if (volume !== undefined) intact.delete(name);
+      restarted.add(name);
       site.start(name, volume);
       await site.ticks(pick([0, 0, 0.1, 4]));
     }
@@ -73,6 +75,7 @@ async function live(seed: number) {
       await site.ticks(pick([0.1, 4]));
       // Leftover members may serve while a single voter is down, as their log says.
       if (site.server(original).view().ensemble.ensemble.voters.length > 1) {
+        restarted.add(original);
         site.stop(original);
         await site.ticks(8);
         site.start(original);
@@ -87,9 +90,12 @@ async function live(seed: number) {
         .view()
         .ensemble.ensemble.member(Number(original.slice(1)));
     expect(site.serving.filter((name) => !names.includes(name) && isListed(name))).toEqual([]);
-    // One tree is easy to have if nobody serves. Servers that follow without a vote are no quorum, however many they are.
-    if (intact.size > names.length / 2 && list.hasQuorum((voter) => intact.has(`s${voter}`)))
-      expect(site.serving).toEqual(expect.arrayContaining([...intact]));
+    // One tree is easy to have if nobody serves. But while a quorum is down, a leftover single voter may begin to serve.
+    const rightVoters = (list?.voters ?? []).map((voter) => `s${voter}`).filter((name) => intact.has(name));
+    const isQuorum = (voters: string[]) => list?.hasQuorum((voter) => voters.includes(`s${voter}`));
+    if (isQuorum(rightVoters.filter((name) => !restarted.has(name))))
+      expect(site.serving).toEqual(expect.arrayContaining(rightVoters));
+    if (isQuorum(rightVoters) && rightVoters.length > 1) expect(site.serving).not.toEqual([]);
     for (const name of ['copy', ...staging]) site.stop(name);
   }
 
