@@ -97,7 +97,10 @@ export function waitsForLaggard(
   { name, line }: { readonly name: string; readonly line: string },
   changeAtRollCall: (name: string) => bigint,
 ): boolean {
-  const id = /^this server stays out: .* of server (\d+)\. If a reconfig has just taken place, wait/.exec(line)?.[1];
+  const id =
+    /^this server stays out: .* of server (\d+)(?:, and has a quorum)?\. If a reconfig has just taken place, wait/.exec(
+      line,
+    )?.[1];
   if (id === undefined) return false;
   const [member, rival] = [name, `s${id}`].map((wanted) => servers.find((server) => server.name === wanted));
   if (member === undefined || rival === undefined) return false;

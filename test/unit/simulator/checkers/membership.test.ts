@@ -38,6 +38,7 @@ it('lets a member stay out only beside a server that has missed its reconfig', (
   expect(waits('s3', line(2), zxid(1, 4))).toBe(true);
   expect(waits('s1', line(2))).toBe(false);
   expect(waits('s3', line(1, ', and has a quorum.'))).toBe(false);
+  expect(waits('s3', line(1, ', and has a quorum. If a reconfig has just taken place, wait'))).toBe(true);
 });
 
 it('lets a member ask for a restart only after a change, and while its tree has shown no list', () => {
