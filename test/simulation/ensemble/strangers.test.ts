@@ -403,3 +403,30 @@ describe('a recovered member', () => {
     expect([site.serving.toSorted(), pathsOf(site, 's2')]).toEqual([['s2', 's3'], site.written]);
   });
 });
+
+it('a member stays out beside a rolled-back single voter, although that one restarts', async () => {
+  const site = new Installation();
+  site.listed = ['s1'];
+  await site.install();
+  const old = site.volume('s1');
+  site.listed = ['s1', 's2', 's3'];
+  for (const name of site.listed) site.start(name);
+  for (let elections = 0; elections < 4; elections++) {
+    await site.untilServing(site.listed);
+    site.start(site.leaders[0]);
+    await site.ticks(3);
+  }
+  for (const name of site.listed) site.stop(name);
+
+  site.start('s1', old, { listed: ['s1'] });
+  await site.untilServing(['s1']);
+  site.start('s2');
+  await site.ticks(3);
+  site.start('s1', undefined, { listed: ['s1'] });
+  await site.ticks(4);
+  site.start('s3', EMPTY);
+  await site.ticks(20);
+  expect(site.leaders).toEqual(['s1']);
+  expect(site.whyOut('s2')).toContain('another ensemble runs at s1:3888');
+  expect(site.whyOut('s2')).not.toContain('If a reconfig');
+});
