@@ -258,7 +258,7 @@ describe.skipIf(missing !== undefined)('leader election', () => {
         return { client, selector, leadership: () => current };
       };
       const a = await enter('a');
-      await untilChildren(a.client, path, 1);
+      await expect.poll(() => turns, POLL).toEqual(['a']);
       const b = await enter('b');
       await untilChildren(a.client, path, 2);
       a.selector.interruptLeadership();
