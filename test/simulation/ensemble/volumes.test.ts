@@ -91,11 +91,14 @@ async function live(seed: number) {
         .ensemble.ensemble.member(Number(original.slice(1)));
     expect(site.serving.filter((name) => !names.includes(name) && isListed(name))).toEqual([]);
     // One tree is easy to have if nobody serves. But while a quorum is down, a leftover single voter may begin to serve.
-    const rightVoters = (list?.voters ?? []).map((voter) => `s${voter}`).filter((name) => intact.has(name));
-    const isQuorum = (voters: string[]) => list?.hasQuorum((voter) => voters.includes(`s${voter}`));
-    if (isQuorum(rightVoters.filter((name) => !restarted.has(name))))
-      expect(site.serving).toEqual(expect.arrayContaining(rightVoters));
-    if (isQuorum(rightVoters) && rightVoters.length > 1) expect(site.serving).not.toEqual([]);
+    const isQuorum = (servers: string[]) => list?.hasQuorum((voter) => servers.includes(`s${voter}`));
+    const hasRunThroughout = isQuorum([...intact].filter((name) => !restarted.has(name)));
+    const isLeftover = (name: string) =>
+      !intact.has(name) && site.server(name).view().ensemble.ensemble.voters.length === 1;
+    const isRestored = isQuorum([...intact]) && intact.size > names.length / 2 && !site.leaders.some(isLeftover);
+    // The copy of a server that the list lacks may have its place.
+    const mustServe = [...intact].filter((name) => name !== original || list.member(Number(name.slice(1))));
+    if (hasRunThroughout || isRestored) expect(site.serving).toEqual(expect.arrayContaining(mustServe));
     for (const name of ['copy', ...staging]) site.stop(name);
   }
 
