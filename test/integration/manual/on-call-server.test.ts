@@ -143,7 +143,7 @@ const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
     const ports = await freePorts(3);
     const listed = settings.slice(0, 3).map((line, at) => `${line};127.0.0.1:${ports[at]}`);
     // The change moves the client ports, which may cost the reply.
-    await client.reconfig({ newMembers: listed }).catch(() => undefined);
+    await client.reconfig({ newMembers: listed }).catch((error) => expect(error.code).toBe('CONNECTION_LOSS'));
     const ofLists = () =>
       entries.flatMap(
         ({ myid, msg }) => (myid === idOf(leader) && /^(a change needs|the members are now)/.exec(msg)?.[0]) || [],
