@@ -259,6 +259,8 @@ export class AuthFailedError extends ZooKeeperError {
 /**
  * The folder of a `file:` connect string is damaged, full, forbidden, shared with other machines, or was deleted. `connect`
  * rejects with it. A started client emits it as an `error` event, and keeps trying.
+ *
+ * It is also thrown if a session must outlast its process, which can no longer write to its `crashFolder`.
  */
 export class FolderError extends ZooKeeperError {
   override readonly name = 'FolderError';

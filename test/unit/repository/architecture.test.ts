@@ -92,7 +92,7 @@ const machine = [
   // It stands between users' code and the real machine.
   /^simulator\//,
   /^console\/src\/(?!(site|kind|recipe)\/)/,
-  /^(server\/src\/node|client\/src\/(cli|exit)|(client|protocol)\/src\/(folder|tls))\//,
+  /^(server\/src\/node|client\/src\/(cli|crash|exit)|(client|protocol)\/src\/(folder|tls))\//,
   /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics|channels\/publisher)\.ts$/,
   /^recipes\/src\/telemetry\/(diagnostics|subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
@@ -131,7 +131,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'failure-line',
     'events features folder schema',
     'session',
-    'asking-transport test-time',
+    'asking-transport crash test-time',
     'drain',
     'diagnostics tls',
     'zookeeper',
