@@ -69,7 +69,7 @@ export async function untilRecovered(journal: Journal): Promise<void> {
 }
 
 /** Each run with the one before it, among those that exclude each other. */
-function successions(runs: readonly Run[]): [earlier: Run, later: Run][] {
+export function successions(runs: readonly Run[]): [earlier: Run, later: Run][] {
   const latest = new Map<string, Run>();
   const pairs: [Run, Run][] = [];
   for (const run of runs) {

@@ -23,8 +23,10 @@ export type Entry = { readonly at: number; readonly pid: number } & (
     }
   /** `holds`: the signal had not fired at that time. */
   | { readonly what: 'holds' | 'returns' | 'aborted'; readonly run: number }
-  /** A job whose `add` has resolved; the error of a call. */
-  | { readonly what: 'added' | 'fails'; readonly name: string }
+  /** A job whose `add` has resolved. So the servers have heard from its session after `askedAt`. */
+  | { readonly what: 'added'; readonly name: string; readonly askedAt: number }
+  /** The error of a call; the id of a session, in hex. */
+  | { readonly what: 'fails' | 'connected'; readonly name: string }
   /** `lost`: the client has given its session up. */
   | { readonly what: 'lost' | Strike }
 );

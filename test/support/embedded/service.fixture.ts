@@ -1,6 +1,6 @@
-/** A user's service on a folder, which writes all that it holds into a journal. `journal.fixture.ts` has the format. */
+/** A user's service, which writes all that it holds into a journal. `journal.fixture.ts` has the format. */
 
-/** It reads `FOLDER`, `JOURNAL` and `SESSION_MS` from its environment. */
+/** It reads `JOURNAL` and `SESSION_MS` from its environment, and `FOLDER`, or else `CONNECT` and `OPTIONS` as JSON. */
 export const SERVICE: string = `
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,11 +12,12 @@ const note = (what, more, at = now()) =>
   appendFileSync(process.env.JOURNAL, JSON.stringify({ at, pid: process.pid, what, ...more }) + '\\n');
 
 const sessionTimeoutMs = Number(process.env.SESSION_MS ?? recommended.sessionTimeoutMs);
-const client = CuratorFramework.builder({ ...recommended, sessionTimeoutMs })
-  .connectString(embedded(process.env.FOLDER))
+const client = CuratorFramework.builder({ ...recommended, ...JSON.parse(process.env.OPTIONS ?? '{}'), sessionTimeoutMs })
+  .connectString(process.env.FOLDER ? embedded(process.env.FOLDER) : process.env.CONNECT)
   .build()
   .start();
 client.on('state', (state) => state === 'LOST' && note('lost'));
+client.on('state', () => client.connected && note('connected', { name: BigInt.asUintN(64, client.sessionId).toString(16) }));
 let isStopping = false;
 closeOnSignals(client, () => (isStopping = true), { timeoutMs: 8_000 });
 
@@ -53,7 +54,8 @@ const queue = new JobQueue(client, '/jobs');
 queue.work((job) => hold('job', job.id, job, 100), { concurrency: 2, maxCrashes: 1000 });
 repeat(200, async (count) => {
   const id = process.pid + '-' + count;
+  const askedAt = now();
   await queue.add('', { id });
-  note('added', { name: id });
+  note('added', { name: id, askedAt });
 });
 `;
