@@ -1,8 +1,9 @@
 /**
  * `npm run bench -- day`: what restarts, lost connections and frozen servers cost a running service. Three instances
  * run `service.ts`, on our servers or on Redis. Each event of `events.ts` gets new servers and instances, so that it
- * inherits no harm from the one before. In the events of `stops.ts`, the instances stop and the servers stay.
- * `--overload` measures slow servers instead: see `overload.ts`. `--apache` replaces our servers with Apache's.
+ * inherits no harm from the one before. In the events of `stops.ts` and `kills.ts`, the instances stop and the
+ * servers stay. `--overload` measures slow servers instead: see `overload.ts`. `--apache` replaces our servers
+ * with Apache's.
  *
  * The exit code is 1 if our system misses a goal.
  */
@@ -12,6 +13,7 @@ import { hasPeer } from '../rates.ts';
 import { apacheVersion } from './apache.ts';
 import { cleanUpAtExit } from './clean-up.ts';
 import { EVENTS, type EventName } from './events.ts';
+import { isKill, measureKills } from './kills.ts';
 import { type Options, readOptions, USAGE } from './options.ts';
 import { overload } from './overload.ts';
 import { isStop, measureStops } from './stops.ts';
@@ -46,9 +48,11 @@ export async function day(args: string[]): Promise<void> {
 
 async function ordinaryDay(options: Options): Promise<void> {
   const systems = options.systems.filter((system) => system !== 'redis' || hasPeer('Redis'));
-  const [outages, stops] = [options.events.filter((name) => !isStop(name)), options.events.filter(isStop)];
+  const [stops, kills] = [options.events.filter(isStop), options.events.filter(isKill)];
+  const outages = options.events.filter((name) => !isStop(name) && !isKill(name));
   if (outages.length > 0) await measureOutages(outages, systems, options);
   if (stops.length > 0) await measureStops(stops, systems, options);
+  if (kills.length > 0) await measureKills(kills, systems, options);
 }
 
 async function measureOutages(names: EventName[], systems: SystemName[], options: Options): Promise<void> {

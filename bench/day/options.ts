@@ -1,10 +1,11 @@
 /** The command line of `npm run bench -- day`. */
 import { parseArgs } from 'node:util';
 import { EVENT_NAMES } from './events.ts';
+import { KILL_NAMES } from './kills.ts';
 import { STOP_NAMES } from './stops.ts';
 import { SYSTEMS } from './system.ts';
 
-const ALL_EVENTS = [...EVENT_NAMES, ...STOP_NAMES];
+const ALL_EVENTS = [...EVENT_NAMES, ...STOP_NAMES, ...KILL_NAMES];
 const SLOW_SERVERS = ['all', 'leader', 'follower'] as const;
 export type SlowServers = (typeof SLOW_SERVERS)[number];
 
@@ -15,6 +16,7 @@ export const USAGE = `npm run bench -- day [options]
   --apache        runs Apache's servers instead of ours: Debian's, or those in JAVA_CLASS_PATH;
                   --systems is then recommendedForApache,recommended by default
   --defaults      connects with the released defaults instead of recommended
+  --kills N       how often ${KILL_NAMES.join(' and ')} kill a leader that has a crashFolder (50)
   --tail S        seconds to keep counting after the service has recovered (2)
   --verbose       prints each loss, error and change of connection, with its time
 
@@ -41,6 +43,7 @@ export function readOptions(args: string[]) {
       systems: { type: 'string' },
       apache: flag,
       defaults: flag,
+      kills: text('50'),
       tail: text('2'),
       verbose: flag,
       overload: flag,
@@ -62,6 +65,7 @@ export function readOptions(args: string[]) {
     events: toChoices('events', values.events, ALL_EVENTS),
     systems: [...new Set(systems.map((system) => (values.defaults && system === 'recommended' ? 'defaults' : system)))],
     make: values.apache ? ('Apache ZooKeeper' as const) : ('ours' as const),
+    kills: toCount('kills', values.kills),
     tailMs: toMs('tail', values.tail),
     verbose: values.verbose,
     overload: values.overload,

@@ -1,5 +1,6 @@
 /** One event of `stops.ts` on one system: the servers, the instances, a steady flow of jobs, and the count of the harm. */
 import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sharedNow } from '../jobs-systems.ts';
@@ -13,7 +14,7 @@ import type { SystemName } from './system.ts';
 import { until } from './until.ts';
 
 /** BullMQ needs up to 90 s to find the jobs of a dead worker. */
-const PATIENCE_MS = 120_000;
+export const PATIENCE_MS = 120_000;
 /** Keeps half of the workers of the slowest queue busy. */
 const ADD_PAUSE_MS = 330;
 
@@ -37,9 +38,9 @@ export class Instance {
   endedAt = Number.POSITIVE_INFINITY;
   readonly #child: ChildProcess;
 
-  constructor(system: SystemName, hosts: string) {
+  constructor(system: SystemName, hosts: string, crashFolder = '') {
     const program = new URL('stopping-process.js', import.meta.url);
-    this.#child = killAtExit(fork(program, [system, hosts], { silent: true }));
+    this.#child = killAtExit(fork(program, [system, hosts, crashFolder], { silent: true }));
     const { stdout, stderr } = this.#child;
     if (stdout !== null) createInterface(stdout).on('line', (line) => this.reports.push(JSON.parse(line)));
     stderr?.on('data', (bytes) => (this.complaints += bytes));
@@ -71,23 +72,28 @@ export class Instance {
     return count('starts') - count('ends');
   }
 
-  kill(): void {
-    this.#child.kill('SIGKILL');
+  /** Resolves when it is gone. */
+  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    if (this.#child.kill(signal)) await once(this.#child, 'exit');
   }
 }
 
 /** The first of the instances leads. `start` resolves when a new one serves. */
 export type StopAct = (instances: readonly Instance[], start: () => Promise<Instance>) => Promise<void>;
 
-export async function runStopTrial(act: StopAct, system: SystemName, make: Make): Promise<StopTrial> {
+export const runStopTrial = (act: StopAct, system: SystemName, make: Make): Promise<StopTrial> =>
+  withServers(system, make, (hosts) => measure(act, system, hosts));
+
+/** One Redis, or three servers of `make`. */
+export async function withServers<T>(system: SystemName, make: Make, use: (hosts: string) => Promise<T>): Promise<T> {
   if (system === 'redis') {
     await using redis = await RedisServer.create();
     redis.start();
     await redis.untilServing();
-    return await measure(act, system, redis.host);
+    return await use(redis.host);
   }
   await using ensemble = await MeasuredEnsemble.start(make, { size: 3 });
-  return await measure(act, system, ensemble.members.map(({ host }) => host).join());
+  return await use(ensemble.members.map(({ host }) => host).join());
 }
 
 async function measure(act: StopAct, system: SystemName, hosts: string): Promise<StopTrial> {

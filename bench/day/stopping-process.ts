@@ -1,4 +1,4 @@
-/** One instance of the service of `stops.ts`: a leader and three queues, with the shutdown that each system's manual teaches. */
+/** One instance of the service of `stops.ts` and `kills.ts`: a leader and three queues, with the shutdown that each system's manual teaches. */
 import { writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sharedNow } from '../jobs-systems.ts';
@@ -6,7 +6,7 @@ import { type Report, stoppingSystem } from './stopping-systems.ts';
 import type { SystemName } from './system.ts';
 
 // The parent passes these.
-const [system, hosts] = process.argv.slice(2) as [SystemName, string];
+const [system, hosts, crashFolder] = process.argv.slice(2) as [SystemName, string, string];
 
 /** Written at once, so that it outlasts the process. */
 const report = (kind: Report['kind'], id = ''): void =>
@@ -18,7 +18,9 @@ process.on('message', () => {
 });
 process.on('disconnect', () => process.exit());
 
-await stoppingSystem(system).serve(hosts, {
+const stopping = stoppingSystem(system, crashFolder || undefined);
+report('connects');
+await stopping.serve(hosts, {
   async lead(signal) {
     report('leads');
     await new Promise((resolve) => signal.addEventListener('abort', () => resolve(report('resigns'))));

@@ -12,7 +12,7 @@ const CONCURRENCY = 4;
 
 /** A line of an instance's output. `at` is of `sharedNow`. */
 export interface Report {
-  readonly kind: 'serves' | 'leads' | 'resigns' | 'starts' | 'ends' | 'throws';
+  readonly kind: 'connects' | 'serves' | 'leads' | 'resigns' | 'starts' | 'ends' | 'throws';
   /** Of the job. */
   readonly id: string;
   readonly at: number;
@@ -36,8 +36,8 @@ interface StoppingSystem {
   produce(hosts: string): Promise<Producer>;
 }
 
-export const stoppingSystem = (name: SystemName): StoppingSystem =>
-  name === 'redis' ? onRedis() : onZooKeeper(CLIENT_OPTIONS[name]);
+export const stoppingSystem = (name: SystemName, crashFolder?: string): StoppingSystem =>
+  name === 'redis' ? onRedis() : onZooKeeper({ ...CLIENT_OPTIONS[name], crashFolder });
 
 const onZooKeeper = (options: FrameworkOptions): StoppingSystem => ({
   async serve(hosts, { lead, work }) {
