@@ -92,6 +92,24 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
     },
   ],
 
+  failover: [
+    {
+      shows: 'has a successor after kill -9, which closes the session',
+      stderr: /^(zookeeper:framework closing the session 0x\w+, because its process has died\n)?$/,
+      async run({ start, hasChildren }) {
+        const first = start();
+        await first.program.prints('leads');
+        const second = start();
+        await hasChildren('/billing/leader', 2);
+        process.kill(Number(found(first.program, /process (\d+)/g)[0]), 'SIGKILL');
+        await second.program.prints('closing the session');
+        await second.program.prints('leads');
+        expect(tokenOf(second.program)).toBeGreaterThan(tokenOf(first.program));
+        await second.terminate();
+      },
+    },
+  ],
+
   leader: [
     deployment('sending invoices'),
     {

@@ -1,5 +1,6 @@
-/** Processes of a Nest application that share a folder. */
+/** Processes of a Nest application that share a folder, or a `crashFolder`. */
 import { cp, mkdtemp } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import { BUSY_WRITER, BusyWriter } from '../../support/embedded/busy-writer.fixture.ts';
@@ -81,6 +82,28 @@ describe.for(inject('nestProjects'))('Nest $major in a folder', (project) => {
     start();
     await writer.expectNoRepeat();
   });
+
+  it.for([true, false])(
+    'with a server and a crashFolder, closeAtExit: %s decides on a killed leader',
+    async (closeAtExit) => {
+      const { TestingServer } = createRequire(join(project.cwd, 'package.json'))('curator-ts/testing');
+      await using server = await TestingServer.start();
+      const cwd = await mkdtemp(join(home, 'run-'));
+      const options = {
+        connectString: server.connectString,
+        crashFolder: 'run',
+        sessionTimeoutMs: 60_000,
+        closeAtExit,
+      };
+      const start = () => startProgram(process.execPath, ['../dist/main.mjs', JSON.stringify(options)], { cwd });
+      const first = start();
+      await first.prints(LEADING);
+      const [killed] = server.sessions;
+      await first.stop('SIGKILL');
+      await start().prints('started');
+      expect(server.sessions.includes(killed)).toBe(!closeAtExit);
+    },
+  );
 
   describe.for(['the leader', 'another process'])('that %s hosts', (host) => {
     it('replaces a killed leader without waiting for its session', async () => {
