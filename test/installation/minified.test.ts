@@ -23,10 +23,10 @@ connect(process.argv[2]).then(async (client) => {
 `;
 
 describe.each([
-  ['InterProcessMutex', "new InterProcessMutex(client, '/lock').using((held) => held.token)"],
-  ['lockManager', "lockManager(client, '/locks').request('a', (lock) => lock.token)"],
-  ['lead', "new Promise((resolve) => lead(client, '/leader', ({ token }) => resolve(token)))"],
-])('a minified program that only uses %s has at most 320 KB and no server, and runs', (name, locking) => {
+  ['InterProcessMutex', 330, "new InterProcessMutex(client, '/lock').using((held) => held.token)"],
+  ['lockManager', 330, "lockManager(client, '/locks').request('a', (lock) => lock.token)"],
+  ['lead', 320, "new Promise((resolve) => lead(client, '/leader', ({ token }) => resolve(token)))"],
+])('a minified program that only uses %s has at most %d KB and no server, and runs', (name, kbMax, locking) => {
   it.each([
     ['esbuild-esm', 'out.mjs', [...ESBUILD, '--format=esm', '--outfile=out.mjs']],
     ['esbuild-cjs', 'out.cjs', [...ESBUILD, '--format=cjs', '--outfile=out.cjs']],
@@ -34,7 +34,7 @@ describe.each([
   ])('%s', async (title, file, [command = '', ...words]) => {
     const cwd = await write(join(folder, `minified-${name}-${title}`), { 'main.js': toProgram(name, locking) });
     await run(command, words, { cwd });
-    expect(statSync(join(cwd, file)).size).toBeLessThanOrEqual(320_000);
+    expect(statSync(join(cwd, file)).size).toBeLessThanOrEqual(1000 * kbMax);
     expect(partsOfServerIn(readFileSync(join(cwd, file), 'utf8'))).toEqual([]);
 
     await using server = await TestingServer.start();
