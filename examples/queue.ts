@@ -26,7 +26,11 @@ const OPTIONS = { ...recommended, sessionTimeoutMs: 4_000, connectionTimeoutMs: 
 
 async function produce(name: string): Promise<void> {
   await using client = await connect(connectString, OPTIONS);
-  await using jobs = new DistributedQueue<Job>(client, '/example/jobs', { serializer: json<Job>(), maxItems: 50 });
+  await using jobs = new DistributedQueue<Job>(client, '/example/jobs', {
+    serializer: json<Job>(),
+    maxItems: 50,
+    keepPaths: true,
+  });
   // Puts that are not awaited one by one are sent together. `flushPuts` waits for all of them.
   for (let count = 1; count <= JOBS_EACH; count++) {
     jobs.put({ id: `${name}-${count}` }).catch(() => undefined);
@@ -38,7 +42,7 @@ async function work(): Promise<void> {
   const stopping = new AbortController();
   process.once('SIGTERM', () => stopping.abort());
   await using client = await connect(connectString, OPTIONS);
-  await using jobs = new DistributedQueue<Job>(client, '/example/jobs', { serializer: json<Job>() });
+  await using jobs = new DistributedQueue<Job>(client, '/example/jobs', { serializer: json<Job>(), keepPaths: true });
   try {
     for await (const message of jobs.consume({ signal: stopping.signal, prefetch: 8 })) {
       await new Promise((resolve) => setTimeout(resolve, 5));

@@ -37,7 +37,7 @@ export const queues: Readonly<Record<string, Command>> = {
   /** `put PATH ITEM…`, `consume PATH N [LOCKPATH]` */
   queue: async ({ client, args: [verb, path = '', ...rest] }) => {
     const lockPath = verb === 'consume' ? rest[1] : undefined;
-    await using queue = new DistributedQueue(client, path, { serializer: string, lockPath });
+    await using queue = new DistributedQueue(client, path, { serializer: string, lockPath, keepPaths: true });
     if (verb === 'consume') {
       say('STARTED');
       return await consume(queue, { count: numberAt(rest, 0, 1), isLocking: lockPath !== undefined });
@@ -52,7 +52,7 @@ export const queues: Readonly<Record<string, Command>> = {
 
   /** `put PATH ID ITEM`, `remove PATH ID`, `consume PATH N` */
   idqueue: async ({ client, args: [verb, path = '', ...rest] }) => {
-    await using queue = new DistributedIdQueue(client, path, { serializer: string });
+    await using queue = new DistributedIdQueue(client, path, { serializer: string, keepPaths: true });
     switch (verb) {
       case 'put':
         await queue.put(required(rest, 1), required(rest, 0));
@@ -70,7 +70,11 @@ export const queues: Readonly<Record<string, Command>> = {
 
   /** `put PATH PRIORITY ITEM …`, `consume PATH N` */
   pqueue: async ({ client, args: [verb, path = '', ...rest] }) => {
-    await using queue = new DistributedPriorityQueue(client, path, { serializer: string, minItemsBeforeRefresh: 0 });
+    await using queue = new DistributedPriorityQueue(client, path, {
+      serializer: string,
+      minItemsBeforeRefresh: 0,
+      keepPaths: true,
+    });
     if (verb === 'consume') return await consume(queue, { count: numberAt(rest, 0, 1), isLocking: false });
     if (verb !== 'put') throw unknownVerb(verb);
     for (const [priority, item] of pairsOf(rest)) {
@@ -82,7 +86,7 @@ export const queues: Readonly<Record<string, Command>> = {
 
   /** `put PATH DELAY_MS ITEM …`, `consume PATH N` */
   dqueue: async ({ client, args: [verb, path = '', ...rest] }) => {
-    await using queue = new DistributedDelayQueue(client, path, { serializer: string });
+    await using queue = new DistributedDelayQueue(client, path, { serializer: string, keepPaths: true });
     if (verb === 'consume') return await consume(queue, { count: numberAt(rest, 0, 1), isLocking: false });
     if (verb !== 'put') throw unknownVerb(verb);
     for (const [delayMs, item] of pairsOf(rest)) {

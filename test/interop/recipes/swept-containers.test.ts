@@ -76,9 +76,15 @@ async function untilSweep(): Promise<void> {
 }
 
 /** `compete` lets them collide, so that several follow the queue by its events. */
-function startConsumers(clients: readonly CuratorFramework[], path: string, Queue, rank?: () => unknown) {
+function startConsumers(
+  clients: readonly CuratorFramework[],
+  path: string,
+  Queue,
+  rank?: () => unknown,
+  keepPaths = false,
+) {
   const got: string[] = [];
-  const queues = clients.map((client) => new Queue(client, path, { serializer: string }));
+  const queues = clients.map((client) => new Queue(client, path, { serializer: string, keepPaths }));
   for (const queue of queues) queue.onMessage((value) => sleep(20).then(() => got.push(value)));
   const compete = async () => {
     await Promise.all(Array.from({ length: 15 }, () => queues[0].put('ours', rank?.())));
@@ -86,6 +92,13 @@ function startConsumers(clients: readonly CuratorFramework[], path: string, Queu
   };
   return { got, compete, close: () => Promise.all(queues.map((queue) => queue.close())) };
 }
+
+const PRODUCERS = [
+  ['producer', DistributedQueue, undefined],
+  ['id-producer', DistributedIdQueue, () => 'id'],
+  ['priority-producer', DistributedPriorityQueue, () => 1],
+  ['delay-producer', DistributedDelayQueue, Date.now],
+];
 
 const locking = (lock) => () => lock.using(() => undefined);
 
@@ -154,12 +167,7 @@ describe.skipIf(missing !== undefined)("across the server's sweeps", () => {
   });
 
   describe.each([1, 3])('with %i of our clients', (count) => {
-    it.each([
-      ['producer', DistributedQueue, undefined],
-      ['id-producer', DistributedIdQueue, () => 'id'],
-      ['priority-producer', DistributedPriorityQueue, () => 1],
-      ['delay-producer', DistributedDelayQueue, Date.now],
-    ])("the items of Java's %s arrive", async (kind, Queue, rank) => {
+    it.each(PRODUCERS)("the items of Java's %s arrive", async (kind, Queue, rank) => {
       const path = newPath();
       const { got, compete, close } = startConsumers(all.slice(0, count), path, Queue, rank);
       for (let round = 0; round < 3; round++) {
@@ -170,6 +178,38 @@ describe.skipIf(missing !== undefined)("across the server's sweeps", () => {
         await expect.poll(() => got.filter((value) => value === 'java'), PATIENT).toHaveLength(round + 1);
       }
       await close();
+    });
+
+    it.each(PRODUCERS)(
+      "with keepPaths, the items of Java's %s wait while none of our consumers runs",
+      async (kind, Queue, rank) => {
+        const path = newPath();
+        for (let round = 0; round < 3; round++) {
+          const { got, compete, close } = startConsumers(all.slice(0, count), path, Queue, rank, true);
+          await compete();
+          await close();
+          expect(got.toSorted()).toEqual([...Array(round === 0 ? 0 : 2).fill('java'), ...Array(15).fill('ours')]);
+          if (round === 0) await java.open(kind, path);
+          await untilSweep();
+          await java.use(path);
+          await java.use(path);
+          // Java puts in the background.
+          await expect.poll(() => all[0].checkExists(path), PATIENT).toMatchObject({ numChildren: 2 });
+        }
+      },
+    );
+
+    it("with keepPaths, Java's consumer finds the paths that our consumers have used", async () => {
+      const path = newPath();
+      const { compete, close } = startConsumers(all.slice(0, count), path, DistributedQueue, undefined, true);
+      await compete();
+      await java.open('consumer', path);
+      await close();
+      await using producer = new DistributedQueue(all[0], path, { serializer: string, keepPaths: true });
+      for (let round = 0; round < 3; round++) {
+        await untilSweep();
+        await Promise.all([producer.put('for Java'), java.use(path)]);
+      }
     });
 
     it("Java's consumer finds the folder of the locks", async () => {
@@ -187,24 +227,31 @@ describe.skipIf(missing !== undefined)("across the server's sweeps", () => {
       await close();
     });
 
-    it.each(['queue', 'errorPath'])("Java's consumer follows the %s if it was made with ensurePath", async (role) => {
+    it.each([
+      ['queue', 'ensurePath'],
+      ['errorPath', 'ensurePath'],
+      ['queue', 'keepPaths'],
+      ['errorPath', 'keepPaths'],
+    ])("Java's consumer follows the %s if it was made with %s", async (role, how) => {
       const [path, source] = [newPath(), newPath()];
-      for (const each of [path, `${path}-locks`]) await all[0].ensurePath(each);
+      if (how === 'ensurePath') for (const each of [path, `${path}-locks`]) await all[0].ensurePath(each);
       const queues = all.slice(0, count).map(
         (client) =>
           new DistributedQueue(client, role === 'queue' ? path : source, {
             serializer: string,
             errorPath: role === 'queue' ? undefined : path,
+            keepPaths: how === 'keepPaths',
           }),
       );
-      await java.open('consumer', path);
-      for (const queue of [...queues, ...queues]) {
+      for (const [round, queue] of [...queues, ...queues].entries()) {
         await queue.put('for Java');
         if (role === 'errorPath')
           for await (const message of queue.consume()) {
             await message.reject();
             break;
           }
+        // Only now, because Java would make the path persistent itself.
+        if (round === 0) await java.open('consumer', path);
         await java.use(path);
         await untilSweep();
       }

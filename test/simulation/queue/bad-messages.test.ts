@@ -182,3 +182,27 @@ it.each([
   await run.runFor(31_000);
   expect(done()).toHaveLength(100 - lost);
 });
+
+it.each([
+  [0, 20],
+  [30_000, 0],
+])(
+  'after a wait of %i ms before each throw, %i items are left beside a rate limit that counts refused calls',
+  async (waitMs, items) => {
+    const run = await connected();
+    const { queue } = newQueue(run.client, { keepPaths: true });
+    const { clock } = run.client;
+    await run.perform(() => Promise.all(numbers(30).map((value) => queue.put(value))));
+    const calls: number[] = [];
+    await run.perform(() => {
+      queue.onMessage(async () => {
+        calls.push(clock.now());
+        if (calls.filter((at) => at > clock.now() - 20_000).length <= 10) return;
+        await new Promise((resolve) => clock.after(waitMs, resolve));
+        throw new Error('too many requests');
+      });
+    });
+    await run.runFor(100_000);
+    expect(left(run).items).toBe(items);
+  },
+);

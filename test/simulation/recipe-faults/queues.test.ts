@@ -210,8 +210,11 @@ async function runAttempts(life: Life): Promise<Marks> {
   return run.marks;
 }
 
+/** A container whose end shows a sweep, where the queue's paths stay. */
+const WITNESS = '/witness';
+
 /** The server sweeps its containers often, beside a producer that works as Java's does: it never creates the path. */
-async function runSweeps(life: Life): Promise<Marks> {
+async function runSweeps(life: Life, keepPaths: boolean): Promise<Marks> {
   const isCalm = life.seed % 3 === 0;
   const settings = ['znode.container.checkIntervalMs=700'];
   const run = new RecipeWorld({
@@ -230,15 +233,19 @@ async function runSweeps(life: Life): Promise<Marks> {
   // A consumer begins to watch a second after it has seen its first item.
   if (isCalm) run.harm.awaits('a folder', { isDue: () => isGone() || areLocksGone(), withinMs: 1_200 });
   else run.awaits("the queue's folder", isGone);
-  let hadFolder = false;
+  const had = new Set<string>();
   run.afterEachTransaction(() => {
-    if (hadFolder && isMissing(JOBS)) run.mark('swept');
-    hadFolder = !isMissing(JOBS);
+    for (const path of [JOBS, `${JOBS}-locks`, WITNESS]) {
+      if (!isMissing(path)) had.add(path);
+      else if (!had.delete(path)) continue;
+      else if (keepPaths && path !== WITNESS) run.violation(`R-QUEUE: ${path} is gone in spite of keepPaths`);
+      else if (path === (keepPaths ? WITNESS : JOBS)) run.mark('swept');
+    }
   });
   jobs.produceBy(1);
   await run.play(async (actor) => {
-    if (jobs.producing.has(actor)) return produceAsJava(jobs, actor);
-    const queue = new DistributedQueue(actor.client, JOBS, { serializer: string });
+    if (jobs.producing.has(actor)) return produceAsJava(jobs, actor, keepPaths);
+    const queue = new DistributedQueue(actor.client, JOBS, { serializer: string, keepPaths });
     queue.on('error', () => undefined);
     queue.onMessage(async (value, { held }) => {
       const activity = jobs.deliver(actor, value, 'at-least-once', held?.signal);
@@ -256,7 +263,7 @@ async function runSweeps(life: Life): Promise<Marks> {
   return run.marks;
 }
 
-async function produceAsJava(jobs: Jobs, actor: Actor): Promise<void> {
+async function produceAsJava(jobs: Jobs, actor: Actor, hasWitness: boolean): Promise<void> {
   const { run } = jobs;
   for (let count = 1; run.isWorking; count++) {
     await actor.pause(actor.chance(0.2) ? [1000, 3000] : [0, 20]);
@@ -269,11 +276,18 @@ async function produceAsJava(jobs: Jobs, actor: Actor): Promise<void> {
       });
       jobs.stored.add(value);
       if (run.marks.has('swept')) run.mark('stored after a sweep');
+      else if (hasWitness) await useWitness(actor);
     } catch (error) {
       if (!hasCode(error, 'NO_NODE') && !isRetryable(error)) throw error;
     }
   }
   jobs.producing.delete(actor);
+}
+
+async function useWitness({ client }: Actor): Promise<void> {
+  const child = `${WITNESS}/child`;
+  await client.createContainers(WITNESS);
+  await client.transaction([client.op.create(child), client.op.delete(child)]);
 }
 
 /** One consumer and no faults. `check` is told each value in its turn. */
@@ -404,7 +418,12 @@ describe('in every seed', seeded(), () => {
 
   it('consumers restore a swept queue for a producer that never creates it', { tags: ['long'] }, async () => {
     const covers = [...FAULTS, 'swept', 'stored after a sweep', 'delivered again'];
-    await runLives({ name: 'consumers restore a swept queue', file, covers, run: runSweeps });
+    await runLives({ name: 'consumers restore a swept queue', file, covers, run: (life) => runSweeps(life, false) });
+  });
+
+  it('a queue with keepPaths keeps its paths across sweeps, and delivers everything', { tags: ['long'] }, async () => {
+    const covers = [...FAULTS, 'swept', 'stored after a sweep', 'delivered again'];
+    await runLives({ name: 'a queue with keepPaths', file, covers, run: (life) => runSweeps(life, true) });
   });
 
   it('a queue keeps its order', async () => {

@@ -13,6 +13,7 @@ import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { pauseWhileOpen } from '../../waiting/pause.ts';
 import { type Next, RecipeLoop, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
+import { createQueuePath, warnOfLostPath } from '../../work/queue-paths.ts';
 import type { QueueView } from '../view/view.ts';
 
 /** A consumer that ends sooner pays no requests. */
@@ -36,6 +37,7 @@ export class KeptFolder {
   /** When it creates the missing folder, by the monotonic clock. */
   #dueAt: number | undefined;
   #hasRestored = false;
+  #hasSeen = false;
 
   constructor(client: CuratorFramework, view: QueueView, path: string) {
     this.#client = client;
@@ -84,11 +86,13 @@ export class KeptFolder {
   async #step(): Promise<Next<never>> {
     const { clock } = this.#client;
     if (!(this.#view.hasFolder(this.#path) ?? (await this.#exists()))) {
+      if (this.#hasSeen) warnOfLostPath(this.#path, this.#view.keepPaths);
       this.#dueAt ??= clock.now() + this.#nextPauseMs();
       if (clock.now() < this.#dueAt) return sleepFor(Math.ceil(this.#dueAt - clock.now()));
       this.#hasRestored = true;
-      await this.#client.createContainers(this.#path, { signal: this.#closing.signal });
+      await createQueuePath(this.#client, this.#path, this.#view.keepPaths, this.#closing.signal);
     }
+    this.#hasSeen = true;
     this.#dueAt = undefined;
     return SLEEP;
   }

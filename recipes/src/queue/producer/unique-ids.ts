@@ -41,6 +41,7 @@ const GIVEN_UP = new Error('no put is left');
 export class UniqueIds {
   readonly #client: CuratorFramework;
   readonly #path: string;
+  readonly #keepPaths: boolean | undefined;
   readonly #versionPath: string;
   readonly #user: ViewUser = { needsEveryChange: true };
   readonly #backoff: Backoff;
@@ -52,9 +53,10 @@ export class UniqueIds {
   /** The pause before the next look. */
   #pauseMs = 0;
 
-  constructor(client: CuratorFramework, path: string) {
+  constructor(client: CuratorFramework, path: string, keepPaths?: boolean) {
     this.#client = client;
     this.#path = path;
+    this.#keepPaths = keepPaths;
     this.#versionPath = `${path}-ids`;
     this.#backoff = new Backoff(client);
     this.#contest = new Contest(client, [this.#versionPath], PATIENT);
@@ -86,7 +88,11 @@ export class UniqueIds {
   async #look(names: readonly string[], hasTurn: boolean): Promise<KnownIds> {
     const client = this.#client;
     this.#lookedAt = client.clock.now();
-    this.#view ??= QueueView.enter(client, { path: this.#path, order: bySequence }, this.#user);
+    this.#view ??= QueueView.enter(
+      client,
+      { path: this.#path, order: bySequence, keepPaths: this.#keepPaths },
+      this.#user,
+    );
     const view = this.#view;
     // Without the sync, we might still see an item that was acknowledged through another server.
     await client.sync(this.#path);
