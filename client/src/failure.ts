@@ -82,7 +82,8 @@ export function messageOf(thrown: unknown): string {
 
 const isObject = (value: unknown): value is object => Object(value) === value;
 
-function fieldOf(source: unknown, field: keyof Failure): unknown {
+/** Never throws, although a program's error may have a getter that does. */
+export function fieldOf(source: unknown, field: keyof Failure): unknown {
   try {
     return typeof source === 'object' && source !== null ? Reflect.get(source, field) : undefined;
   } catch {

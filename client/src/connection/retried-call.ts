@@ -6,6 +6,7 @@
  * - At most one attempt runs. No ending waits for it, but each withdraws its request, unless that was sent already.
  * - After `close()`, a call rejects only when the session is closed. Otherwise its caller could exit the process, and
  *   leave the session and its ephemerals behind.
+ * - While `close()` waits for late settlements, only bookkeeping is sent, and none that takes work: nobody would do that work.
  * - A settled call has no timer and no listener.
  */
 
@@ -24,7 +25,7 @@ import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import { describeError } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
-import { FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
+import { BEFORE_RESEND, FATE, ONE_ATTEMPT, TAKES_WORK } from '../operations/call-fate.ts';
 import type { CallAttempt, OperationOptions } from '../operations/operation-options.ts';
 import type { RetryPolicy } from '../retry.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
@@ -76,6 +77,8 @@ export class RetriedCalls {
   readonly pending = new ListenerList<PendingCall>();
   /** The size of the calls that wait for a connection, or for their next attempt. */
   waitingBytes = 0;
+  /** `close()` was called, and waits for late settlements. */
+  isClosing = false;
 
   constructor(host: CallHost, settings: CallSettings) {
     this.host = host;
@@ -105,6 +108,12 @@ export class RetriedCalls {
   review(): void {
     for (const call of this.pending) call.review();
   }
+
+  /** Just before `close()`: a request that only awaits its {@link BEFORE_RESEND} is sent now, or it never would be. */
+  endChecks(): void {
+    // Released declarations reach `PendingCall`, so it can't get a new member.
+    for (const call of this.pending) (call as RetriedCall<unknown>).endCheck();
+  }
 }
 
 /**
@@ -130,7 +139,7 @@ class RetriedCall<T> implements Caller, PendingCall {
   /** The handle of the session in which the call began. */
   readonly #firstHandle: ZooKeeper;
   readonly #startedAt: number;
-  #phase: 'attempting' | 'connecting' | 'pausing' | 'settled' = 'attempting';
+  #phase: 'attempting' | 'connecting' | 'pausing' | 'checking' | 'heldBack' | 'settled' = 'attempting';
   /** Ends `connecting` or `pausing`. The call counts among the waiting bytes for as long as it has this timer. */
   #phaseTimer: Timer | undefined;
   #resume: ((isConnected: boolean) => void) | undefined;
@@ -193,20 +202,37 @@ class RetriedCall<T> implements Caller, PendingCall {
     }
   }
 
+  endCheck(): void {
+    if (this.#phase === 'checking') this.#attemptOrWait(true);
+  }
+
   /** Later pauses stay whole: the request itself may be what makes the server hang up. */
   #pausesUntilReconnect(): boolean {
     return this.#phase === 'pausing' && this.#retryCount === 1 && this.#calls.settings.retriesOnReconnect === true;
   }
 
-  #attemptOrWait(): void {
+  #attemptOrWait(isChecked = false): void {
     const { host } = this.#calls;
     this.#endPhase();
     if (this.#hasOutlivedSession()) return;
+    // A checked request would have left before the close, but for its check.
+    if (this.#calls.isClosing && !isChecked && (this.#terms.lasting === 'no' || this.#options[TAKES_WORK])) {
+      this.#phase = 'heldBack';
+      return;
+    }
     if (!this.#isReady()) {
       if (this.#options[ONE_ATTEMPT]) return this.#giveUp(host.connectionLoss(0));
       const waitMs = host.connectionTimeoutMs;
       return this.#wait('connecting', waitMs, (isConnected) =>
         isConnected ? this.#attemptOrWait() : this.#onFailure(host.connectionLoss(waitMs)),
+      );
+    }
+    const beforeResend = this.attemptNumber > 0 && !isChecked ? this.#options[BEFORE_RESEND] : undefined;
+    if (beforeResend !== undefined) {
+      this.#phase = 'checking';
+      return void beforeResend().then(
+        () => this.endCheck(),
+        (error: unknown) => this.#giveUp(error),
       );
     }
     this.attemptNumber++;

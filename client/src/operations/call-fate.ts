@@ -12,6 +12,15 @@ export const FATE: unique symbol = Symbol.for('curator-ts.fate');
  */
 export const ONE_ATTEMPT: unique symbol = Symbol.for('curator-ts.one-attempt');
 
+/**
+ * The option whose function is awaited before each attempt but the first. If it rejects, so does the call. A client of an
+ * earlier version ignores it.
+ */
+export const BEFORE_RESEND: unique symbol = Symbol.for('curator-ts.before-resend');
+
+/** The option for bookkeeping that takes work out of a queue. A closing client does not send it. Earlier versions ignore it. */
+export const TAKES_WORK: unique symbol = Symbol.for('curator-ts.takes-work');
+
 /** The option that sets the id in the name of a protected create. It must be as unique as a random UUID. */
 export const PROTECTED_ID: unique symbol = Symbol.for('curator-ts.protected-id');
 

@@ -1,9 +1,10 @@
 /** A transaction for recipes, which have to know what became of it. They never guess that, and never count operations. */
 
-import { isZooKeeperError, type ZooKeeperError } from '../errors.ts';
+import type { Zxid } from 'zookeeper-protocol-ts';
+import { isZooKeeperError, NoNodeError, type ZooKeeperError } from '../errors.ts';
 import { ANY_VERSION } from '../zookeeper/counters.ts';
 import type { MultiResult } from '../zookeeper/multi.ts';
-import { FATE, newFate } from './call-fate.ts';
+import { BEFORE_RESEND, FATE, newFate, TAKES_WORK } from './call-fate.ts';
 import type { OperationOptions } from './operation-options.ts';
 import type { TransactionOp } from './transaction.ts';
 
@@ -30,20 +31,41 @@ export type TransactionOutcome = AppliedTransaction | RefusedTransaction;
 
 interface TransactionClient {
   transaction(ops: readonly TransactionOp[], options: OperationOptions): Promise<MultiResult[]>;
+  checkExists(path: string): Promise<{ readonly czxid: Zxid } | undefined>;
+}
+
+interface TryOptions extends OperationOptions {
+  /** The connection was lost since the znodes were read, so {@link onZnode} applies to the first attempt too. */
+  readonly isLate?: boolean;
 }
 
 /** Rejects if the outcome is unknown, or if the transaction is refused as a whole, for example for its size. */
 export async function tryTransaction(
   client: TransactionClient,
   ops: readonly TransactionOp[],
-  { signal, timeoutMs }: OperationOptions = {},
+  { signal, timeoutMs, isLate }: TryOptions = {},
 ): Promise<TransactionOutcome> {
   const fate = newFate();
   const steps = ops.some(needsTwoSteps) ? ops.flatMap(toSteps) : ops;
   /** For each step, the caller's operation. */
   const owners = steps === ops ? ops : ops.flatMap((op) => toSteps(op).map(() => op));
+  let gone: TransactionOp | undefined;
+  const verify = ops.some((op) => meant.has(op))
+    ? async () => {
+        gone = await findGone(client, ops);
+        if (gone !== undefined) throw new NoNodeError(gone.path);
+      }
+    : undefined;
   try {
-    const all = await client.transaction(steps, { signal, timeoutMs, [FATE]: fate });
+    if (isLate && verify !== undefined) await verify();
+    const takesWork = ops.some((op) => taking.has(op));
+    const all = await client.transaction(steps, {
+      signal,
+      timeoutMs,
+      [FATE]: fate,
+      [BEFORE_RESEND]: verify,
+      [TAKES_WORK]: takesWork,
+    });
     const results = steps === ops ? all : all.filter(({ kind }, index) => kind === owners[index]?.kind);
     let byOp: Map<TransactionOp, MultiResult | undefined> | undefined;
     const resultOf = (op: TransactionOp) => {
@@ -53,10 +75,39 @@ export async function tryTransaction(
     return { kind: 'applied', results, resultOf };
   } catch (error) {
     if (!isZooKeeperError(error)) throw error;
-    const op = owners[error.operationCodes?.findIndex((code) => code !== 'OK') ?? -1];
+    const op = gone ?? owners[error.operationCodes?.findIndex((code) => code !== 'OK') ?? -1];
     if (op === undefined) throw error;
     return { kind: 'refused', op, code: error.code, error, wasResent: fate.wasResent };
   }
+}
+
+const taking = new WeakSet<TransactionOp>();
+
+/**
+ * For bookkeeping after which a message or job is lost, or counts a crash, unless it runs. While `close()` waits for late
+ * settlements, its transaction is not sent. Only `tryTransaction` obeys this.
+ */
+export function takingWork(op: TransactionOp): TransactionOp {
+  taking.add(op);
+  return op;
+}
+
+/** The czxid of the znode that an operation is meant for. */
+const meant = new WeakMap<TransactionOp, Zxid>();
+
+/**
+ * For an operation on a name that may be used again: after a lost reply, it is resent only while the name belongs to the
+ * znode with this czxid. Otherwise it is refused with `NO_NODE`. Only `tryTransaction` obeys this.
+ */
+export function onZnode(op: TransactionOp, czxid: Zxid): TransactionOp {
+  meant.set(op, czxid);
+  return op;
+}
+
+async function findGone(client: TransactionClient, ops: readonly TransactionOp[]): Promise<TransactionOp | undefined> {
+  const marked = ops.filter((op) => meant.has(op));
+  const stats = await Promise.all(marked.map(({ path }) => client.checkExists(path)));
+  return marked.find((op, index) => stats[index]?.czxid !== meant.get(op));
 }
 
 /** The writes and deletes whose version -1 was read, and does not stand for any. */

@@ -86,7 +86,8 @@ export class TransactionBatches {
     const joined: TransactionOp[] = [];
     for (const { ops } of members) for (const op of ops) joined.push(op);
     try {
-      const outcome = await tryTransaction(this.#client, joined);
+      const isLate = members.some(({ wasResent }) => wasResent);
+      const outcome = await tryTransaction(this.#client, joined, { isLate });
       for (const member of members) {
         if (outcome.kind === 'applied') member.resolve(outcome);
         else {

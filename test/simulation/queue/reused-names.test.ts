@@ -1,0 +1,66 @@
+/** Once the server has swept an empty queue, its names come again. A resent deletion must spare the new znodes. */
+import { expect, it } from 'vitest';
+import type { QueueMessage } from 'zookeeper-recipes-ts';
+import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
+import { connected } from '../../support/recipes/clients.fixture.ts';
+import { consumerOf, left, newQueue, next } from '../../support/recipes/queue.fixture.ts';
+import type { MessageFault } from '../../support/simulator/message-faults.ts';
+
+/** Deletes the queue as a sweep does, and puts `new` under the first name. */
+async function startAnew(run: ClientWorld) {
+  const { queue } = newQueue(run.other);
+  await run.performElsewhere(async () => {
+    await run.other.delete('/queue', { children: true, quietly: true });
+    await queue.put('new');
+  });
+  expect(run.childrenAt('/queue')).toEqual(['queue-0000000000']);
+  return queue;
+}
+
+const settlements = {
+  ack: (message: QueueMessage<string>) => message.ack(),
+  reject: (message: QueueMessage<string>) => message.reject(),
+};
+
+it.each([
+  ['ack', 'holds'],
+  ['ack', 'has not taken'],
+  ['reject', 'holds'],
+  ['reject', 'has not taken'],
+] as const)('the resent %s succeeds, and spares a new item that another consumer %s', async (how, other) => {
+  const faults: MessageFault[] = [];
+  const run = await connected({ faults });
+  const { queue, errors } = newQueue(run.client, { errorPath: '/errors' });
+  await run.performElsewhere(() => run.other.create('/errors'));
+  await run.perform(() => queue.put('old'));
+  const message = await run.perform(() => next(consumerOf(queue)));
+  await run.runFor(1_500);
+  faults.push({ message: run.wire.messages.reply + 1, direction: 'reply', kind: 'cut before' });
+  run.wire.refuses = true;
+  const [settled] = await run.perform(() => [settlements[how](message).catch((error) => error)]);
+  await run.runUntil(() => left(run).items === 0, 1_000);
+  const others = await startAnew(run);
+  const taken = other === 'holds' ? await run.performElsewhere(() => next(consumerOf(others))) : undefined;
+  run.wire.refuses = false;
+  expect(await run.perform(() => settled)).toBeUndefined();
+  await run.runFor(1_000);
+  expect([left(run).items, left(run).errors, errors]).toEqual([1, how === 'reject' ? 1 : 0, []]);
+  expect(taken?.held?.isHeld()).toBe(other === 'holds' ? true : undefined);
+});
+
+it('a lost acknowledgement is resent, also if the client closes as soon as it has a connection', async () => {
+  const faults: MessageFault[] = [];
+  const run = await connected({ faults });
+  const { queue } = newQueue(run.client);
+  await run.perform(() => queue.put('old'));
+  const message = await run.perform(() => next(consumerOf(queue)));
+  await run.runFor(1_500);
+  faults.push({ message: run.wire.messages.request + 1, direction: 'request', kind: 'cut before' });
+  await run.perform(async () => {
+    message.ack().catch(() => undefined);
+    await run.client.waitForState('SUSPENDED');
+    await run.client.blockUntilConnected();
+    await run.client.close();
+  });
+  expect(left(run).items).toBe(0);
+});
