@@ -2,7 +2,11 @@
  * The children of a znode with their data: a tree of depth 1, as a list.
  *
  * Invariant: every emitted list is complete. Nothing is emitted during the first read of the tree, or a reread after an
- * outage. One round of reads produces one list, however many children have changed.
+ * outage. One round of reads produces at most one list, however many children have changed.
+ *
+ * A server sends all events of a transaction before a reply that shows it. So if nothing is left to read after a round, the
+ * list has whole transactions. Otherwise it waits for one more round: a steady writer must not delay it further.
+ * One-shot watches name no new child, so that round may only list it. Its read then gets a third round.
  */
 
 import type { WatchedEvent } from '../session/watch-registry.ts';
@@ -22,6 +26,8 @@ export class EntriesView implements WatchView<ReadonlyMap<string, Znode>> {
   readonly #entries = new Map<string, Znode>();
   /** Whether the list differs from the last emitted one. The first list is emitted even if it is empty. */
   #hasChanged = true;
+  /** The rounds whose changes wait for the next one. */
+  #heldRounds = 0;
 
   constructor(scope: WatchScope, path: WatchedPath, smallValues?: boolean) {
     const selector: TreeSelector = { traverseChildren: (at) => at === path.user, acceptChild: () => true };
@@ -42,12 +48,16 @@ export class EntriesView implements WatchView<ReadonlyMap<string, Znode>> {
     this.#tree.onContactLost();
   }
 
-  read(pass: ReadPass): Promise<void> {
-    return this.#tree.read(pass);
+  async read(pass: ReadPass): Promise<void> {
+    const wasSynced = this.#tree.isSynced;
+    await this.#tree.read(pass);
+    const waits = wasSynced && this.#tree.isStale && this.#heldRounds < (this.#tree.hasOnlyListed ? 2 : 1);
+    this.#heldRounds = waits ? this.#heldRounds + 1 : 0;
+    if (waits) return;
+    for (let change = this.#tree.take(); change !== undefined; change = this.#tree.take()) this.#apply(change);
   }
 
   take(): ReadonlyMap<string, Znode> | undefined {
-    for (let change = this.#tree.take(); change !== undefined; change = this.#tree.take()) this.#apply(change);
     if (!this.#hasChanged || !this.#tree.isSynced) return undefined;
     this.#hasChanged = false;
     return new Map([...this.#entries].sort(([one], [other]) => (one < other ? -1 : 1)));
