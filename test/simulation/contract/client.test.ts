@@ -1,9 +1,6 @@
 /** The client, in every situation of the contract. */
 // @module-tag long
-import { expect, it } from 'vitest';
 import { CLIENT_ROWS } from './client-rows.fixture.ts';
-import { problemsOf } from './situations.fixture.ts';
+import { testRows } from './row-tests.fixture.ts';
 
-for (const row of CLIENT_ROWS) {
-  it(`${row.name} keeps the contract`, async () => expect(await problemsOf(row)).toEqual([]));
-}
+testRows(CLIENT_ROWS);

@@ -2,7 +2,7 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { type HeldJob, type JobOptions, JobQueue, type ResumableJob } from 'zookeeper-recipes-ts';
 import { closure, loop, once, recipeRequest, settlement, upkeep } from './kinds.fixture.ts';
-import { and, closable, closing, firstOf, PATH, type Row, rowsOf } from './row.fixture.ts';
+import { and, closable, closeIfObserved, closing, firstOf, PATH, type Row, rowsOf } from './row.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
 
 function queueOf(client: CuratorFramework): JobQueue<string> {
@@ -228,6 +228,7 @@ export const JOB_ROWS: readonly Row[] = [
         work.abort();
         return stop.close(options);
       },
+      tidy: ({ queue }, stage) => closeIfObserved(queue, stage),
       outlastsAbort: true,
       isThin: true,
     },

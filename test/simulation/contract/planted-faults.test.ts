@@ -17,7 +17,7 @@ async function problems(situation: string, call: object): Promise<string> {
   const [row] = rowsOf({ make: ({ client }) => client }, { planted: { kind: request, call: read, ...call } });
   const situations = situationsOf(row).filter(({ name }) => name === situation);
   expect(situations).toHaveLength(1);
-  return (await problemsOf(row, situations)).join('\n');
+  return (await problemsOf(row, { situations })).join('\n');
 }
 
 it.each([

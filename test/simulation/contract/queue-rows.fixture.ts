@@ -11,7 +11,17 @@ import {
 } from 'zookeeper-recipes-ts';
 import { messages$ } from 'zookeeper-recipes-ts/rx';
 import { bookkeeping, closure, loop, once, query, recipeRequest, request, settlement } from './kinds.fixture.ts';
-import { closable, closing, firstFrom, firstOf, isText, PATH, type Row, rowsOf } from './row.fixture.ts';
+import {
+  closable,
+  closeIfObserved,
+  closing,
+  firstFrom,
+  firstOf,
+  isText,
+  PATH,
+  type Row,
+  rowsOf,
+} from './row.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
 
 const ERRORS = '/errors';
@@ -230,6 +240,7 @@ const consumers = [
           work.abort();
           return stop.close(options);
         },
+        tidy: ({ queue }, stage) => closeIfObserved(queue, stage),
         outlastsAbort: true,
         isThin: true,
       },

@@ -75,6 +75,10 @@ export const closing = <S extends AsyncDisposable & { close(options?: Options): 
   },
 });
 
+/** For the close of a consumer, which leaves its queue open: an observed queue goes on measuring its depth. */
+export const closeIfObserved = (queue: { close(): Promise<void> }, { isObserved }: Stage) =>
+  isObserved && queue.close();
+
 export const isHeld = (held: { isHeld(): boolean } | undefined): boolean => held?.isHeld() === true;
 export const isText = (text: string) => (bytes: Uint8Array | undefined) => String(bytes) === text;
 export const isStarted = { state: 'STARTED' };

@@ -280,14 +280,18 @@ export const situationsOf = (row: Row): Situation[] =>
   );
 
 /** Plays all situations of a row. Resolves to a line for each problem. */
-export async function problemsOf(row: Row, situations = situationsOf(row)): Promise<string[]> {
+export async function problemsOf(
+  row: Row,
+  { situations = situationsOf(row), isObserved = false } = {},
+): Promise<string[]> {
+  const run = { row, isObserved };
   const problems: string[] = [];
   const messages = new Map<Contention, Record<Direction, number>>();
   for (const situation of situations) {
     const report = (where: string, found: readonly string[]) =>
       problems.push(...found.map((each) => `${situation.name}${where}: ${each}`));
     if (situation.atEach === undefined) {
-      report('', await play(row, situation, situation.needs === 'waitsFor' || row.alwaysWaits ? 'lasting' : 'free'));
+      report('', await play(run, situation, situation.needs === 'waitsFor' || row.alwaysWaits ? 'lasting' : 'free'));
       continue;
     }
     // Every reply of every path is lost once. The other faults take the longest path.
@@ -295,14 +299,14 @@ export async function problemsOf(row: Row, situations = situationsOf(row)): Prom
     const contentions: Contention[] =
       row.waitsFor === undefined ? ['free'] : isThorough ? ['free', 'brief'] : ['brief'];
     for (const contention of contentions) {
-      const counts = messages.get(contention) ?? (await countMessages(row, contention));
+      const counts = messages.get(contention) ?? (await countMessages(run, contention));
       messages.set(contention, counts);
       const all = counts[situation.atEach[0]];
       const steps = row.isThin && !isThorough ? Math.min(all, 1) : all;
       for (let step = 1; step <= steps; step++) {
         report(
           ` at message ${step}${contention === 'free' ? '' : ' with a wait'}`,
-          await play(row, situation, contention, step),
+          await play(run, situation, contention, step),
         );
       }
     }
@@ -310,8 +314,18 @@ export async function problemsOf(row: Row, situations = situationsOf(row)): Prom
   return problems;
 }
 
-async function play(row: Row, situation: Situation, contention: Contention, step = 0): Promise<string[]> {
-  const stage = new Stage(situation.clause === 'clientLimit' ? LIMIT_MS : undefined);
+interface Run {
+  readonly row: Row;
+  readonly isObserved: boolean;
+}
+
+async function play(
+  { row, isObserved }: Run,
+  situation: Situation,
+  contention: Contention,
+  step = 0,
+): Promise<string[]> {
+  const stage = new Stage(situation.clause === 'clientLimit' ? LIMIT_MS : undefined, isObserved);
   const cell = new Cell(row, stage, contention);
   const allowed = row.kind[situation.clause];
   if ('absent' in allowed) return [];
@@ -342,8 +356,8 @@ function enterSession(stage: Stage): Promise<void> {
 }
 
 /** How many messages an undisturbed call takes. */
-async function countMessages(row: Row, contention: Contention): Promise<Record<Direction, number>> {
-  const stage = new Stage(undefined);
+async function countMessages({ row, isObserved }: Run, contention: Contention): Promise<Record<Direction, number>> {
+  const stage = new Stage(undefined, isObserved);
   const cell = new Cell(row, stage, contention);
   const counts = { request: 0, reply: 0 };
   await stage.run(async () => {

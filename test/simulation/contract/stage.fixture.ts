@@ -6,6 +6,7 @@ import { type ConnectOptions, type CuratorFramework, connect, type ZooKeeper } f
 import type { Server } from 'zookeeper-server-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { startServer } from '../../../simulator/src/machine/start-server.ts';
+import { type Guard, World } from '../../../simulator/src/machine/world.ts';
 import { CountedClock } from '../../support/client/client-world.fixture.ts';
 import {
   type Direction,
@@ -13,7 +14,7 @@ import {
   FaultyTransport,
   type MessageFault,
 } from '../../support/simulator/message-faults.ts';
-import { World } from '../../support/simulator/world.ts';
+import { NondeterminismTrap } from '../../support/simulator/nondeterminism-trap.ts';
 
 export const SERVER = 's1:2181';
 export const SESSION_TIMEOUT_MS = 4_000;
@@ -21,6 +22,8 @@ export const SESSION_TIMEOUT_MS = 4_000;
 const SLOW_MS = 400;
 /** The server has noticed a broken connection after this time. */
 const NOTICED_MS = 100;
+/** Observers read the real clock, and draw real ids. */
+const UNGUARDED: Guard = { run: (_, code) => code(), settle: () => undefined, forgives: () => false };
 
 export class Stage {
   readonly wire: FaultyTransport;
@@ -34,7 +37,9 @@ export class Stage {
   other!: CuratorFramework;
   /** Scopes that a call has entered, and leaves by itself. */
   readonly scopes: Promise<unknown>[] = [];
-  readonly #world = new World({ seed: 1, network: { chop: 'whole' } });
+  /** Spans and metrics are collected. */
+  readonly isObserved: boolean;
+  readonly #world: World;
   readonly #server: Server;
   readonly #script: Process;
   readonly #clock: CountedClock;
@@ -42,8 +47,11 @@ export class Stage {
   /** Tested after each event of the world. */
   readonly #awaited = new Set<() => void>();
 
-  constructor(operationTimeoutMs: number | undefined) {
-    const world = this.#world;
+  constructor(operationTimeoutMs: number | undefined, isObserved: boolean) {
+    const guard = isObserved ? UNGUARDED : new NondeterminismTrap();
+    const world = new World({ seed: 1, network: { chop: 'whole' }, guard });
+    this.#world = world;
+    this.isObserved = isObserved;
     this.#server = startServer(world.spawn('s1'), { zooCfg: ['tickTime=1000', 'extendedTypesEnabled=true'] });
     this.#script = world.spawn('script', { usesPromises: true });
     const { clock, transport, random } = world.spawn('c1', { usesPromises: true }).clientPorts;
