@@ -334,7 +334,14 @@ describe('when the connection comes back', () => {
 
   it('in a new session, a write of the one before that comes late is written over, and what others write is not', async () => {
     const discovery = start();
-    await discovery.registerService(instanceOf('a', { payload: 1 }));
+    await discovery.registerService(instanceOf('a', { payload: 0 }));
+    client.onAnswer = (operation) => {
+      if (operation !== 'setData') return;
+      client.onAnswer = () => undefined;
+      throw new ConnectionLossError('lost');
+    };
+    void discovery.updateService(instanceOf('a', { payload: 1 }));
+    await settle();
     const { data } = servers.read('/base/s/a');
     await loseSession();
     await discovery.updateService(instanceOf('a', { payload: 2 }));
@@ -346,6 +353,24 @@ describe('when the connection comes back', () => {
     expect(payloadAt('/base/s/a')).toBe(3);
     expect(errors).toEqual([]);
   });
+
+  it.each([
+    [true, false],
+    [true, true],
+    [false, true],
+  ])(
+    "another client's write stays if it equals an answered one (watchInstances: %j, new session: %j)",
+    async (watchInstances, isLost) => {
+      await start({ watchInstances }).registerService(instanceOf('a', { payload: 'enabled' }));
+      if (isLost) await loseSession();
+      for (const payload of ['disabled', 'enabled', 'disabled', 'enabled']) {
+        const data = servers.read('/base/s/a').data.toString();
+        servers.setData('/base/s/a', data.replace(/(?<="payload":")\w+/, payload));
+        await settle();
+        expect(payloadAt('/base/s/a')).toBe(payload);
+      }
+    },
+  );
 
   it('in a new session, a delete of the one before that comes late is undone', async () => {
     await start().registerService(instanceOf('a'));
