@@ -51,7 +51,7 @@ export async function runWork(
   return isObservable(result) ? await subscribeUntil(result, owner?.signal) : result;
 }
 
-function isObservable(value: unknown): value is Observable {
+export function isObservable(value: unknown): value is Observable {
   if (typeof value !== 'object' || value === null) return false;
   // A polyfill may define the symbol at any time. A copy of RxJS that was loaded earlier keeps the text.
   const { observable: key }: SymbolConstructor & { readonly observable?: symbol } = Symbol;
