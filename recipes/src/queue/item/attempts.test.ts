@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { countAttempt, NO_ATTEMPTS, pauseLeftMs, RETRY_PAUSE_MS_MAX } from './attempts.ts';
+import { RETRY_PAUSE_MS_MAX } from '../../work/failure-policy.ts';
+import { countAttempt, NO_ATTEMPTS, pauseLeftMs } from './attempts.ts';
 import { decodeItems, decodeNotes, encodeItems } from './item-format.ts';
 
 const [one, two] = [Buffer.from('one'), Buffer.from('two')];

@@ -3,6 +3,7 @@
  * (`item-format.ts`). So all consumers with a limit share the count, and it survives crashes. Curator's consumers
  * ignore it.
  */
+import { RETRY_PAUSE_MS_MAX, retryPauseAfter } from '../../work/failure-policy.ts';
 import type { Settlement } from './message.ts';
 
 /** The attempts to process a znode's items. */
@@ -20,13 +21,6 @@ export interface AttemptLimit {
   /** The pause after the first attempt. It doubles after each further attempt. */
   readonly retryPauseMs: number;
 }
-
-/** The longest pause, in ms. */
-export const RETRY_PAUSE_MS_MAX = 3_600_000;
-
-/** The pause after so many failed attempts, in ms. It doubles each time; 2^22 ms are more than an hour. */
-const retryPauseAfter = (failed: number, firstPauseMs: number): number =>
-  Math.min(firstPauseMs * 2 ** Math.min(failed - 1, 22), RETRY_PAUSE_MS_MAX);
 
 /**
  * How long the next attempt has to wait, in ms. Earlier versions wrote `retryAt` by their own clock, which may have been
