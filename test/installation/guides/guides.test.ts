@@ -323,7 +323,7 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
   'stored-schedules': [
     {
       shows: 'runs a schedule that another process has set, also after a crash, until it is removed',
-      async run({ start, finish }) {
+      async run({ start, finish, server }) {
         expect(await finish('ann', '* * * * * *', 'Europe/Berlin')).toMatch(/^digest-ann is due at \S+\n$/);
         const first = start();
         await first.program.prints('digest for ann');
@@ -331,6 +331,8 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         const second = start();
         await second.program.prints(/digest for ann.*digest for ann/s);
         expect(await finish('ann')).toBe('');
+        // If the kill came after the job's end, nothing has waited for the end of that session.
+        await eventually(() => expect(server.sessions).toHaveLength(2));
         await second.terminate();
       },
     },
