@@ -53,6 +53,32 @@ test.each([
 });
 
 test.each([
+  ['zk://zk1:2181', 'zk://'],
+  ['zookeeper://zk1:2181,zk2:2181/app', 'zookeeper://'],
+  ['zk1:2181,tcp://zk2:2181', 'tcp://'],
+  ['https://[::1]:2181', 'https://'],
+])('the URL %j is refused, and the error names what to leave out', (connectString, scheme) => {
+  expect(() => parseConnectString(connectString)).toThrow(`write host:port, without "${scheme}"`);
+  expect(parseConnectString(connectString.replace(scheme, '')).hosts.at(-1)?.port).toBe(2181);
+});
+
+test.each(['.', '..', './data', ' ./data', '../data', '/var/data', '~/data', '.\\data', 'C:\\data', 'c:/data'])(
+  'the path %j is refused, and the error says how to name a folder',
+  (connectString) => {
+    expect(() => parseConnectString(connectString)).toThrow(InvalidConnectStringError);
+    expect(() => parseConnectString(connectString)).toThrow(/it names no host.*embedded\(\).*file:PATH/);
+  },
+);
+
+test.each(['data', 'data/app', 'c/app', 'c:1/app', 'zk1./app', 'zk1/a:/b'])('%j names a host', (connectString) => {
+  expect(parseConnectString(connectString).hosts).toHaveLength(1);
+});
+
+test.each(['zk1:port', 'zk1 zk2', 'zk1:2181;zk2:2181', 'file:'])('the error for %j does not mention IPv6', (text) => {
+  expect(() => parseConnectString(text)).toThrow(/is not host:port$/);
+});
+
+test.each([
   ['file:./data', 'data', ''],
   ['file:data/', 'data', ''],
   ['file:2181x/a, b', '2181x/a, b', ''],

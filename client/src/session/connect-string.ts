@@ -65,7 +65,16 @@ function parseFolder(folder: string, connectString: string): HostAddress {
   }
 }
 
+/** `.`, `./data`, `../data`, `/data`, `~/data` or `C:/data`, also with backslashes. `data` could be a host. */
+const PATH = /^\s*(\.\.?\s*$|(\.{0,2}|~|[a-z]:)[/\\])/i;
+
 function parseHosts(list: string, connectString: string): HostAddress[] {
+  const [scheme] = /\b[a-z][\w+.-]{0,30}:\/\//i.exec(connectString) ?? [];
+  if (scheme !== undefined) throw invalid(connectString, `it is no URL: write host:port, without "${scheme}"`);
+  if (PATH.test(connectString)) {
+    const remedy = 'For a folder, pass its path to embedded() of curator-ts/embedded, or write file:PATH in a command';
+    throw invalid(connectString, `it names no host. For servers, write host:port. ${remedy}`);
+  }
   const hosts = list
     .split(',')
     .map((part) => part.trim())
@@ -79,7 +88,8 @@ function parseHost(part: string, connectString: string): HostAddress {
   const match = /^(?:\[([0-9A-Fa-f:.%\w]+)\]|([^:[\]\s]+))(?::(\d{1,5}))?$/.exec(part);
   const host = match?.[1] ?? match?.[2];
   if (host === undefined) {
-    throw invalid(connectString, `${JSON.stringify(part)} is not host:port (an IPv6 address needs brackets)`);
+    const advice = /^[\da-f]*:[\da-f]*:/i.test(part) ? ' (an IPv6 address needs brackets)' : '';
+    throw invalid(connectString, `${JSON.stringify(part)} is not host:port${advice}`);
   }
   const port = match?.[3] === undefined ? DEFAULT_PORT : Number(match[3]);
   if (port < 1 || port > 65_535) throw invalid(connectString, `the port of ${JSON.stringify(part)} is not 1–65535`);
