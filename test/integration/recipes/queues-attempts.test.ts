@@ -35,7 +35,9 @@ function newQueue(client: CuratorFramework) {
 }
 
 const childrenOf = async (client: CuratorFramework, path: string) => {
-  const children: string[] = await client.getChildren(path).catch(() => []);
+  const children: string[] = await client
+    .getChildren(path)
+    .catch((error) => (error.code === 'NO_NODE' ? [] : Promise.reject(error)));
   return children.sort();
 };
 

@@ -1204,7 +1204,7 @@ describe('under faults', () => {
       if (delivery === 'at-least-once') expect([...stored].filter((value) => !seen.includes(value))).toEqual([]);
       else expect(seen.length).toBe(new Set(seen).size);
       expect(await watcher.getChildren('/queue')).toEqual([]);
-      expect(await watcher.getChildren('/queue-locks').catch(() => [])).toEqual([]);
+      expect((await watcher.checkExists('/queue-locks'))?.numChildren ?? 0).toBe(0);
     });
   }
 });

@@ -394,13 +394,22 @@ describe('an authentication', () => {
     await hostile.closed;
   });
 
-  it('a thousand times over leaves the connection with its identities, or without it', async () => {
+  it('a thousand times over adds identities up to 16,384 characters, and then ends the connection', async () => {
     const hostile = await joined();
-    const attempts = Array.from({ length: 1000 }, (_, i) => {
-      const auth = Buffer.from(`user-${i}:password`);
-      return hostile.call(operations.auth, { type: 0, scheme: 'digest', auth }, { xid: -4 });
-    });
-    await Promise.race([Promise.allSettled(attempts), hostile.closed]);
+    const logIn = (user: string) =>
+      hostile.call(operations.auth, { type: 0, scheme: 'digest', auth: Buffer.from(`${user}:password`) }, { xid: -4 });
+    const users = Array.from({ length: 1000 }, (_, i) => `user-${1000 + i}`);
+    // The first identity is the address. Each further one is the user, a colon and a hash of 28 characters.
+    const fitting = users.slice(0, Math.floor((16_384 - '127.0.0.1'.length) / ('user-1000:'.length + 28)));
+
+    const answers = await Promise.all(fitting.map(logIn));
+    expect(answers.filter(({ err }) => err !== ErrorCode.OK)).toEqual([]);
+    const { body } = await hostile.call(operations.whoAmI, undefined);
+    expect(body.clientInfo.map(({ user }) => user)).toEqual(['127.0.0.1', ...fitting]);
+
+    const [refused] = users.slice(fitting.length).map(logIn);
+    expect((await refused).err).toBe(ErrorCode.AUTH_FAILED);
+    await hostile.closed;
     await isServed();
   });
 });

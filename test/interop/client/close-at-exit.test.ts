@@ -33,9 +33,11 @@ describe.skipIf(missing !== undefined)('a leader that dies of an error is gone w
     await using proxy = await TcpProxy.start(Number(server.connectString.split(':')[1]));
     const { connectString } = isSilent ? proxy : server;
     const leader = await startLeader({ connectString, end: before + THROW });
+    await using client = await connect(server.connectString);
+    expect(await client.getChildren('/leader')).toHaveLength(1);
     proxy.silence(undefined, { onlyPresent: true });
     expect((await leader.end()).code).toBe(1);
-    await using client = await connect(server.connectString);
-    expect(await client.getChildren('/leader').catch(() => [])).toEqual([]);
+    // The server may have deleted the empty container.
+    expect((await client.checkExists('/leader'))?.numChildren ?? 0).toBe(0);
   });
 });

@@ -63,7 +63,7 @@ it.for([
   for (const producer of crew.living('producer')) await producer.end('SIGKILL');
 
   // When their sessions have ended, no add is under way.
-  await expect.poll(() => client.getChildren(`${PATH}-producers`).catch(() => [])).toEqual([]);
+  await expect.poll(async () => (await client.checkExists(`${PATH}-producers`))?.numChildren ?? 0).toBe(0);
   await expect.poll(() => client.getChildren(`${PATH}/jobs`)).toEqual([]);
   await Promise.all(crew.living('worker').map((worker) => worker.end('SIGTERM')));
   await new JobQueue(client, '/unused', { partitions: 32 }).resume();
