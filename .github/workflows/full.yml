@@ -42,3 +42,14 @@ jobs:
           node-version: 20
       - run: npm ci --no-audit --no-fund
       - run: npm run sim -- --minutes 60
+
+  planted-bugs:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - run: npm ci --no-audit --no-fund
+      - run: npm run sim -- --planted-bugs

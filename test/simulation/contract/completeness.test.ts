@@ -1,5 +1,4 @@
 /** Compares the table with the published types. Reads what `npm run build` made. */
-// @module-tag long
 import { expect, it } from 'vitest';
 import { asyncCalls } from './async-calls.fixture.ts';
 import { ROWS, WITHOUT_ROW } from './table.fixture.ts';

@@ -39,7 +39,7 @@ describe.each(PLACES.map((place) => [place.name, place] as const))('%s', (_name,
   }
 });
 
-it('the table has every function that the published types take, and no other', { tags: ['long'] }, () => {
+it('the table has every function that the published types take, and no other', () => {
   const published = [...publishedCallbacks()];
   const covered = PLACES.flatMap(({ covers }) => covers);
   const exceptions = Object.values(WITHOUT_ROW);
