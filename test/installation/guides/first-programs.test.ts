@@ -2,9 +2,11 @@
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { beforeAll, expect, it } from 'vitest';
+import { blocksOf } from '../../support/manual/blocks.fixture.ts';
 import { eventually } from '../../support/process/program.fixture.ts';
 import {
   DistributedQueue,
+  type GuideProgram,
   type Instance,
   JobQueue,
   play,
@@ -47,7 +49,21 @@ const USES: Record<string, Use> = {
   },
 };
 
-const programs = await Promise.all(Object.keys(USES).map(async (guide) => (await programsOfGuide(guide))[0]));
+/** A throw ends the plain program of watching.md. This one has the page's remedy in place of its subscription. */
+function withRetry(program: GuideProgram): GuideProgram {
+  const remedy = blocksOf('ts', program.rest).find((code) => code.includes('retry('));
+  return {
+    ...program,
+    code: program.code.replace(/^import \{ watch \}.*\n/m, '').replace(/^watch\(.*/ms, () => remedy),
+  };
+}
+
+const programs = await Promise.all(
+  Object.keys(USES).map(async (guide) => {
+    const [first] = await programsOfGuide(guide);
+    return guide === 'watching' ? withRetry(first) : first;
+  }),
+);
 
 beforeAll(() => saveAndCheck(programs));
 

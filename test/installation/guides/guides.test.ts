@@ -391,6 +391,14 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         await terminate();
       },
     },
+    {
+      shows: 'ends at a throw, as the page warns, and leaves no session',
+      stderr: /Error: planned failure/,
+      async run({ start, throwOnce }) {
+        await throwOnce();
+        expect(await start().program.exited).toBe(1);
+      },
+    },
   ],
 
   discovery: [
