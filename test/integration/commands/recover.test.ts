@@ -92,19 +92,19 @@ interface Case {
 }
 
 const ALL = ['a', 'b', 'cut-here'];
-const BAD_LOG = 'the log is damaged, cut or missing';
+const BAD_LOG = 'the transaction log is damaged, truncated or missing';
 const CASES: readonly Case[] = [
   { procedure: 'you have a backup', variant: 'over the data', prepare: () => {}, data: ['a'] },
   { procedure: 'you have a backup', variant: 'on new volumes', prepare: ({ first }) => loseData(first), data: ['a'] },
   { procedure: 'a quorum has lost its data', prepare: () => {}, data: ALL },
   {
-    procedure: 'a quorum is gone for good',
+    procedure: 'most machines will never return',
     prepare: async ({ first }) => [first],
     data: ALL,
     layouts: ['three members with a stored list'],
   },
   {
-    procedure: "the folder is a copy of another's",
+    procedure: "you have copied another ensemble's folder",
     async prepare({ servers, first }, layout) {
       const copies = await LAYOUTS[layout]();
       for (const folder of ['dataDir', 'dataLogDir'] as const)
@@ -136,7 +136,7 @@ const CASES: readonly Case[] = [
     prepare: ({ first }) => rmSync(first.dataLogDir, { recursive: true }),
     data: ['a'],
   },
-  { procedure: 'nothing is left', prepare: ({ first }) => loseData(first), data: [] },
+  { procedure: 'you have neither data nor a backup', prepare: ({ first }) => loseData(first), data: [] },
   { procedure: HTTP, variant: 'over the data', prepare: () => {}, data: ['a'] },
   {
     procedure: HTTP,

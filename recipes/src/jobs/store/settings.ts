@@ -40,13 +40,26 @@ export interface KeyLimits {
   /**
    * `false` suits keys that are tenants: a job that is delayed, or pauses between attempts, takes no place and holds up no
    * other job. It joins the line of its key when it is due.
+   *
+   * Delayed jobs from before you set it show as `waiting` until the earlier jobs of their key have ended. Once it was set, a
+   * worker needs one more read for each job without a key, even after you remove it.
    */
   readonly ordered?: boolean | undefined;
 }
 
 /** The limits of a queue, for all its workers together. */
 export interface JobLimits {
-  /** How often jobs start. Each attempt counts. */
+  /**
+   * How often jobs start. Each attempt counts. These cases differ from an even pace:
+   * - A worker that wakes from a freeze or an outage starts the jobs that it had taken: at most its `concurrency`, and under
+   *   `perKey.rate` one for each key.
+   * - After you raise the rate or the burst, a whole new burst may start at once.
+   * - Lowering either starts no extra jobs, unless a hard quota is full, or the servers' clock is set back. In a very busy
+   *   queue, it may drop the unused part of the burst.
+   * - Workers reserve their start times up to five seconds ahead. When one stops, nobody else uses its times.
+   * - A burst may be slower or smaller if several workers share it. Up to 20 a second, they take its jobs one after the other,
+   *   with two round trips for each worker. At higher rates, each reserves a part, and may leave some of it unused.
+   */
   readonly rate?: Rate | undefined;
   /** How many jobs run at once: 1 to 100,000. */
   readonly concurrency?: number | undefined;
