@@ -66,7 +66,9 @@ test.each(['.', '..', './data', ' ./data', '../data', '/var/data', '~/data', '.\
   'the path %j is refused, and the error says how to name a folder',
   (connectString) => {
     expect(() => parseConnectString(connectString)).toThrow(InvalidConnectStringError);
-    expect(() => parseConnectString(connectString)).toThrow(/it names no host.*embedded\(\).*file:PATH/);
+    expect(() => parseConnectString(connectString)).toThrow(
+      /it names no host.*absolute path.*embedded\(\).*file:\/PATH/,
+    );
   },
 );
 

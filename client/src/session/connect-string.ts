@@ -70,9 +70,10 @@ const PATH = /^\s*(\.\.?\s*$|(\.{0,2}|~|[a-z]:)[/\\])/i;
 
 function parseHosts(list: string, connectString: string): HostAddress[] {
   const [scheme] = /\b[a-z][\w+.-]{0,30}:\/\//i.exec(connectString) ?? [];
-  if (scheme !== undefined) throw invalid(connectString, `it is no URL: write host:port, without "${scheme}"`);
+  if (scheme !== undefined) throw invalid(connectString, `it can't be a URL: write host:port, without "${scheme}"`);
   if (PATH.test(connectString)) {
-    const remedy = 'For a folder, pass its path to embedded() of curator-ts/embedded, or write file:PATH in a command';
+    const remedy =
+      'For a folder, pass its absolute path to embedded() of curator-ts/embedded, or write file:/PATH in a command';
     throw invalid(connectString, `it names no host. For servers, write host:port. ${remedy}`);
   }
   const hosts = list
