@@ -56,7 +56,8 @@ export interface JobLimits {
    * - After you raise the rate or the burst, a whole new burst may start at once.
    * - Lowering either starts no extra jobs, unless a hard quota is full, or the servers' clock is set back. In a very busy
    *   queue, it may drop the unused part of the burst.
-   * - Workers reserve their start times up to five seconds ahead. When one stops, nobody else uses its times.
+   * - Workers reserve their start times up to five seconds ahead. When one stops, nobody else uses its times. So in a
+   *   deployment, up to five seconds may pass without a start.
    * - A burst may be slower or smaller if several workers share it. Up to 20 a second, they take its jobs one after the other,
    *   with two round trips for each worker. At higher rates, each reserves a part, and may leave some of it unused.
    */
