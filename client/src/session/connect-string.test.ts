@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 import { InvalidConnectStringError } from '../errors.ts';
-import { hostName, parseConnectString, pinConnectString } from './connect-string.ts';
+import { hostName, isStartOfPath, parseConnectString, pinConnectString } from './connect-string.ts';
 
 test.each([
   ['zk1', [{ host: 'zk1', port: 2181 }], '/'],
@@ -62,18 +62,16 @@ test.each([
   expect(parseConnectString(connectString.replace(scheme, '')).hosts.at(-1)?.port).toBe(2181);
 });
 
-test.each(['.', '..', './data', ' ./data', '../data', '/var/data', '~/data', '.\\data', 'C:\\data', 'c:/data'])(
+test.each(['/var/data', 'C:\\data', 'c:/data'])(
   'the path %j is refused, and the error says how to name a folder',
   (connectString) => {
     expect(() => parseConnectString(connectString)).toThrow(InvalidConnectStringError);
-    expect(() => parseConnectString(connectString)).toThrow(
-      /it names no host.*absolute path.*embedded\(\).*file:\/PATH/,
-    );
+    expect(() => parseConnectString(connectString)).toThrow(/absolute path.*embedded\(\).*file:\/PATH/);
   },
 );
 
 test.each(['data', 'data/app', 'c/app', 'c:1/app', 'zk1./app', 'zk1/a:/b'])('%j names a host', (connectString) => {
-  expect(parseConnectString(connectString).hosts).toHaveLength(1);
+  expect(parseConnectString(connectString).hosts.map(({ host }) => isStartOfPath(host))).toEqual([false]);
 });
 
 test.each(['zk1:port', 'zk1 zk2', 'zk1:2181;zk2:2181', 'file:'])('the error for %j does not mention IPv6', (text) => {

@@ -65,23 +65,21 @@ function parseFolder(folder: string, connectString: string): HostAddress {
   }
 }
 
-/** `.`, `./data`, `../data`, `/data`, `~/data` or `C:/data`, also with backslashes. `data` could be a host. */
-const PATH = /^\s*(\.\.?\s*$|(\.{0,2}|~|[a-z]:)[/\\])/i;
+/** Whether a path was read as this host, as `./data` is read as `.`. */
+export const isStartOfPath = (host: string): boolean => /^(\.{0,2}|~|[a-z]:)(\\|$)/i.test(host);
+
+export const ADVICE_FOR_PATH =
+  'write host:port for servers. For a folder, pass its absolute path to embedded() of curator-ts/embedded, or write file:/PATH in a command';
 
 function parseHosts(list: string, connectString: string): HostAddress[] {
   const [scheme] = /\b[a-z][\w+.-]{0,30}:\/\//i.exec(connectString) ?? [];
   if (scheme !== undefined) throw invalid(connectString, `it can't be a URL: write host:port, without "${scheme}"`);
-  if (PATH.test(connectString)) {
-    const remedy =
-      'For a folder, pass its absolute path to embedded() of curator-ts/embedded, or write file:/PATH in a command';
-    throw invalid(connectString, `it names no host. For servers, write host:port. ${remedy}`);
-  }
   const hosts = list
     .split(',')
     .map((part) => part.trim())
     .filter((part) => part !== '')
     .map((part) => parseHost(part, connectString));
-  if (hosts.length === 0) throw invalid(connectString, 'it names no host');
+  if (hosts.length === 0) throw invalid(connectString, `it names no host: ${ADVICE_FOR_PATH}`);
   return hosts;
 }
 
@@ -89,6 +87,8 @@ function parseHost(part: string, connectString: string): HostAddress {
   const match = /^(?:\[([0-9A-Fa-f:.%\w]+)\]|([^:[\]\s]+))(?::(\d{1,5}))?$/.exec(part);
   const host = match?.[1] ?? match?.[2];
   if (host === undefined) {
+    if (isStartOfPath(part))
+      throw invalid(connectString, `${JSON.stringify(part)} is not host:port: ${ADVICE_FOR_PATH}`);
     const advice = /^[\da-f]*:[\da-f]*:/i.test(part) ? ' (an IPv6 address needs brackets)' : '';
     throw invalid(connectString, `${JSON.stringify(part)} is not host:port${advice}`);
   }

@@ -1,5 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
+import { parseConnectString } from './connect-string.ts';
 import { FakeMachine } from './fake-machine.fixture.ts';
 import { Session } from './session.ts';
 
@@ -86,6 +87,14 @@ describe('a name', () => {
     const { failures } = startSession({ zk: runInNewContext("new Error('getaddrinfo ENOTFOUND zk')") });
     expect(failures).toEqual(['getaddrinfo ENOTFOUND zk']);
   });
+
+  test.each(['.', '..', './data', ' ./data', '../data', '~/data', '.\\data'])(
+    'that comes from the path %j fails, and the reason says how to name a folder',
+    (path) => {
+      const { failures } = startSession({}, [parseConnectString(path).hosts[0].host]);
+      expect(failures).toEqual([expect.stringMatching(/names no host.*absolute path.*embedded\(\).*file:\/PATH/)]);
+    },
+  );
 
   test('whose look-up hangs is given up in time', () => {
     const { machine, session, failures } = startSession({ zk1: 'hangs', zk2: ['10.0.0.2'] }, ['zk2', 'zk1']);

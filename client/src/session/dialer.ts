@@ -5,6 +5,7 @@
  */
 import { isError } from 'zookeeper-protocol-ts';
 import { hasCode, TlsError } from '../errors.ts';
+import { ADVICE_FOR_PATH, isStartOfPath } from './connect-string.ts';
 import {
   type Clock,
   type Connection,
@@ -101,7 +102,7 @@ class Dial implements Connection {
     this.#port = port;
     transport.resolve?.(host, (result) => {
       if (this.#isClosed) return;
-      if (isError(result)) return this.#fail(result);
+      if (isError(result)) return this.#fail(withAdvice(host, result));
       const addresses = choose([...new Set(result)]);
       handler.onLookedUp?.();
       this.#connect(addresses);
@@ -160,6 +161,10 @@ class Dial implements Connection {
     this.#handler.onClose(error);
   }
 }
+
+/** The parser accepts such a host, because a program that builds a client with it must still start. */
+const withAdvice = (host: string, cause: Error): Error =>
+  isStartOfPath(host) ? new Error(`a path names no host: ${ADVICE_FOR_PATH}`, { cause }) : cause;
 
 /** Combines the failures of all addresses into one error. */
 function joined(failures: readonly Error[]): Error {
