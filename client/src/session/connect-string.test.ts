@@ -66,7 +66,7 @@ test.each(['/var/data', 'C:\\data', 'c:/data'])(
   'the path %j is refused, and the error says how to name a folder',
   (connectString) => {
     expect(() => parseConnectString(connectString)).toThrow(InvalidConnectStringError);
-    expect(() => parseConnectString(connectString)).toThrow(/absolute path.*embedded\(\).*file:\/PATH/);
+    expect(() => parseConnectString(connectString)).toThrow(/absolute path.*embedded\(\).*file:\/var\/data/);
   },
 );
 

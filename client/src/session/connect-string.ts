@@ -69,7 +69,7 @@ function parseFolder(folder: string, connectString: string): HostAddress {
 export const isStartOfPath = (host: string): boolean => /^(\.{0,2}|~|[a-z]:)(\\|$)/i.test(host);
 
 export const ADVICE_FOR_PATH =
-  'write host:port for servers. For a folder, pass its absolute path to embedded() of curator-ts/embedded, or write file:/PATH in a command';
+  'write host:port for servers. For a folder, pass its absolute path to embedded() of curator-ts/embedded, or write it as file:/var/data in a command';
 
 function parseHosts(list: string, connectString: string): HostAddress[] {
   const [scheme] = /\b[a-z][\w+.-]{0,30}:\/\//i.exec(connectString) ?? [];

@@ -92,7 +92,7 @@ describe('a name', () => {
     'that comes from the path %j fails, and the reason says how to name a folder',
     (path) => {
       const { failures } = startSession({}, [parseConnectString(path).hosts[0].host]);
-      expect(failures).toEqual([expect.stringMatching(/names no host.*absolute path.*embedded\(\).*file:\/PATH/)]);
+      expect(failures).toEqual([expect.stringMatching(/names no host.*absolute path.*embedded\(\).*file:\/var\/data/)]);
     },
   );
 

@@ -162,9 +162,12 @@ class Dial implements Connection {
   }
 }
 
-/** The parser accepts such a host, because a program that builds a client with it must still start. */
+/**
+ * The parser accepts such a host, because a program that builds a client with it must still start. The error keeps the
+ * fields of its cause, such as `code`.
+ */
 const withAdvice = (host: string, cause: Error): Error =>
-  isStartOfPath(host) ? new Error(`a path names no host: ${ADVICE_FOR_PATH}`, { cause }) : cause;
+  isStartOfPath(host) ? Object.assign(new Error(`a path names no host: ${ADVICE_FOR_PATH}`, { cause }), cause) : cause;
 
 /** Combines the failures of all addresses into one error. */
 function joined(failures: readonly Error[]): Error {
