@@ -128,3 +128,14 @@ it('members that serve have one tree, and a quorum with right volumes serves', s
     run: live,
   });
 });
+
+it.for([
+  ['an empty volume', 197956536],
+  ['a volume without an id', 371171804],
+] as const)(
+  'a copy that starts just before its original gives way, if both have %s',
+  { tags: ['long'] },
+  async ([, seed]) => {
+    await live(seed);
+  },
+);
