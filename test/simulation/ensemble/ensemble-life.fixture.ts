@@ -12,7 +12,13 @@ import { CallChecker } from '../../support/simulator/checkers/calls.ts';
 import { DurabilityChecker } from '../../support/simulator/checkers/durability.ts';
 import { ExpiryChecker } from '../../support/simulator/checkers/expiry.ts';
 import { HistoryChecker } from '../../support/simulator/checkers/history.ts';
-import { changeOf, needsRestart, waitsForLaggard } from '../../support/simulator/checkers/membership.ts';
+import {
+  changeOf,
+  hasUnbegunEpoch,
+  needsRestart,
+  waitsForLaggard,
+  waitsForOnlyVoter,
+} from '../../support/simulator/checkers/membership.ts';
 import { HistoryModel } from '../../support/simulator/checkers/model.ts';
 import { type ObservedServer, SimulatedEnsemble } from '../../support/simulator/ensemble.ts';
 import { EnsembleMarks } from '../../support/simulator/ensemble-marks.ts';
@@ -257,6 +263,8 @@ class EnsembleLife {
       this.#activations.push({ name, atMs: nowMs, change: changeOf(member) });
     const changeAtRollCall = (rival: string): bigint =>
       this.#activations.findLast((each) => each.name === rival && each.atMs <= nowMs - 1000)?.change ?? 0n;
+    if (waitsForOnlyVoter(ensemble.running, name, line)) return true;
+    if (hasUnbegunEpoch(ensemble.running, { name, line }, this.#history.wasBegun)) return true;
     if (!needsRestart(ensemble.running, name, line))
       return waitsForLaggard(ensemble.running, { name, line }, changeAtRollCall);
     this.world.at(this.world.nowMs + RESTARTED_AFTER_MS, () => {

@@ -86,7 +86,7 @@ export class EnsembleMarks {
   /** The zxids that were proposed together with the next one. */
   readonly #withinBatch = new Set<Zxid>();
 
-  /** @param mayStayOut whether a reconfig explains this line of a member */
+  /** @param mayStayOut whether a reconfig or an interrupted epoch explains this line of a member */
   constructor(voters: number, mayStayOut: (server: string, line: string) => boolean) {
     this.#voters = voters;
     this.#mayStayOut = mayStayOut;

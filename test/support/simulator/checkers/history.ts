@@ -105,6 +105,9 @@ export class HistoryChecker implements Onlooker {
     this.#compareDigest(server);
   };
 
+  /** Whether a leader was established in this epoch. */
+  readonly wasBegun = (epoch: number): boolean => this.#leaders.has(epoch);
+
   /** A delayed leader may become established after the others have moved on to later epochs. */
   #onLeader(server: ObservedServer, { epoch, lastZxid }: { readonly epoch: number; readonly lastZxid: Zxid }): void {
     const other = this.#leaders.get(epoch);

@@ -108,6 +108,34 @@ export function waitsForLaggard(
 }
 
 /**
+ * Whether a member logs that it stays out because of a voter that is a quorum by itself, and has crashed before it began its next
+ * epoch. That voter looks rolled back. Nobody could serve without it, and LIVENESS requires that the member serves once it leads.
+ */
+export function waitsForOnlyVoter(servers: readonly ObservedServer[], name: string, line: string): boolean {
+  const id = /^this server stays out: .* of server (\d+), and has a quorum\. If a reconfig/.exec(line)?.[1];
+  const [member, rival] = [name, `s${id}`].map((wanted) => servers.find((server) => server.name === wanted));
+  if (member === undefined || rival === undefined || rival.role !== undefined) return false;
+  const needsNobody = member.view().ensemble?.ensemble.hasQuorum((voter) => voter === Number(id)) === true;
+  return needsNobody && rival.epoch < member.epoch;
+}
+
+/**
+ * Whether an elected server logs that it gives up its tree, because a quorum has uncommitted transactions from before its last
+ * epoch, which no quorum began. It can't tell that from a rollback, and takes the side that loses nothing.
+ */
+export function hasUnbegunEpoch(
+  servers: readonly ObservedServer[],
+  { name, line }: { readonly name: string; readonly line: string },
+  wasBegun: (epoch: number) => boolean,
+): boolean {
+  const ids = /^this server has another history than a quorum, .*: servers ([\d, ]+) contradict it$/.exec(line)?.[1];
+  if (ids === undefined) return false;
+  const epochAt = (wanted: string) => servers.find((server) => server.name === wanted)?.epoch ?? Number.NaN;
+  const epoch = epochAt(name);
+  return !wasBegun(epoch) && ids.split(', ').every((id) => epochAt(`s${id}`) < epoch);
+}
+
+/**
  * Whether a member logs that it needs a restart, because a change has moved it and replaced all others. It can't know that its
  * folder is no copy while its tree has shown no list. LIVENESS requires that it serves after the restart.
  */

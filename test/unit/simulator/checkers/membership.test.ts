@@ -1,7 +1,13 @@
 /** The checker must fail on what it is there for. */
 import { expect, it } from 'vitest';
 import { ensembleOf, proposal, zxid } from '../../../../server/src/zab/zab.fixture.ts';
-import { MembershipChecker, needsRestart, waitsForLaggard } from '../../../support/simulator/checkers/membership.ts';
+import {
+  hasUnbegunEpoch,
+  MembershipChecker,
+  needsRestart,
+  waitsForLaggard,
+  waitsForOnlyVoter,
+} from '../../../support/simulator/checkers/membership.ts';
 import type { ObservedServer } from '../../../support/simulator/ensemble.ts';
 
 /** The checker reads only these fields. */
@@ -53,4 +59,27 @@ it('lets a member ask for a restart only after a change, and while its tree has 
   expect(needsRestart(servers, 's2', line)).toBe(false);
   expect(needsRestart(servers, 's3', line)).toBe(false);
   expect(needsRestart(servers, 's1', 'this server stays out: it may be a copy')).toBe(false);
+});
+
+it('lets a member wait only for its single voter, while that one has an older epoch and does not lead', () => {
+  const line = 'this server stays out: it runs at the address of server 1, and has a quorum. If a reconfig has just';
+  const waits = (voters: number, rival: object) => {
+    const member = { name: 's2', epoch: 5, view: () => ({ ensemble: { ensemble: ensembleOf(voters) } }) };
+    return waitsForOnlyVoter([member, { name: 's1', ...rival }] as unknown as ObservedServer[], 's2', line);
+  };
+  expect(waits(1, { epoch: 4 })).toBe(true);
+  expect(waits(1, { epoch: 5 })).toBe(false);
+  expect(waits(1, { epoch: 4, role: 'leader' })).toBe(false);
+  expect(waits(2, { epoch: 4 })).toBe(false);
+});
+
+it('lets a server give up its tree only for a quorum that has missed an epoch which nobody began', () => {
+  const servers = [leader('s1', 5), leader('s2', 4), leader('s3', 3), leader('s4', 5)];
+  const givesUp = (ids: string, begun: number) => {
+    const line = `this server has another history than a quorum, and asks for a snapshot: servers ${ids} contradict it`;
+    return hasUnbegunEpoch(servers, { name: 's1', line }, (epoch) => epoch <= begun);
+  };
+  expect(givesUp('2, 3', 4)).toBe(true);
+  expect(givesUp('2, 3', 5)).toBe(false);
+  expect(givesUp('2, 4', 4)).toBe(false);
 });
