@@ -1,6 +1,7 @@
 /**
  * J-TICK, after each transaction: a stored schedule has exactly one unfinished job, and names it. The ticks that start
  * rise, also across a change or a removal, and none starts early. A job that was retried by hand is no tick.
+ * A call that creates a schedule counts from its own time, so it can't know of a schedule that came and went while it was under way.
  */
 import type { RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import { type Claim, EXTENSION, type QueueTree, type StoredJob } from './queue-tree.fixture.ts';
@@ -15,6 +16,11 @@ export class ScheduleChecker {
   readonly #last = new Map<string, { readonly id: string; readonly tick: number }>();
   /** By id: the serial with which a schedule has added the job. */
   readonly #serials = new Map<string, string>();
+  /** The calls of `setSchedule` that may yet arrive. `missed` counts the schedules of that name that were created meanwhile. */
+  readonly #underWay = new Set<{ readonly name: string; readonly tick: number; missed: number }>();
+  /** By the id of a new schedule's first job: the tick that it must follow. */
+  readonly #floors = new Map<string, number>();
+  #knownNames: readonly string[] = [];
 
   constructor(run: RecipeWorld, tree: QueueTree) {
     this.#run = run;
@@ -26,8 +32,10 @@ export class ScheduleChecker {
       const named = this.names.map((name) => {
         const { job, isRemoved } = tree.header<{ job: string; isRemoved?: true }>(`${SCHEDULES}/${name}`);
         if (isRemoved && after.claims.some(({ ticket }) => ticket.id === job)) run.mark('removed while its job runs');
+        if (!this.#knownNames.includes(name)) this.#onCreated(name, job);
         return `${name}: ${job}`;
       });
+      this.#knownNames = this.names;
       if (String(found) !== String(named.sort()))
         run.violation(`J-TICK: the schedules name [${named}], and the unfinished jobs are [${found}]`);
       for (const claim of started) if (this.#isTick(claim.job)) this.#checkStart(claim);
@@ -44,6 +52,22 @@ export class ScheduleChecker {
     return this.#last.get(name)?.tick ?? 0;
   }
 
+  /** After a rejection, the transaction may still arrive. */
+  async whileSetting<T>(name: string, call: () => Promise<T>): Promise<T> {
+    const setting = { name, tick: this.lastTickOf(name), missed: 0 };
+    this.#underWay.add(setting);
+    const result = await call();
+    this.#underWay.delete(setting);
+    return result;
+  }
+
+  #onCreated(name: string, job: string): void {
+    const calls = [...this.#underWay].filter((call) => call.name === name);
+    const ticks = calls.filter(({ missed }) => missed > 0).map(({ tick }) => tick);
+    if (ticks.length > 0) this.#floors.set(job, Math.min(...ticks));
+    for (const call of calls) call.missed++;
+  }
+
   #isTick({ schedule, ticket }: StoredJob): boolean {
     return schedule !== undefined && this.#serials.get(ticket.id) === ticket.serial;
   }
@@ -53,7 +77,8 @@ export class ScheduleChecker {
     if (schedule === undefined || this.promoted.has(id) || this.#last.get(schedule.name)?.id === id) return;
     const { name, tick } = schedule;
     if (at < tick) run.violation(`J-TICK: ${id} starts ${tick - at} ms early`);
-    if (tick <= this.lastTickOf(name)) run.violation(`J-TICK: ${name} starts ${tick} after ${this.lastTickOf(name)}`);
+    const floor = this.#floors.get(id) ?? this.lastTickOf(name);
+    if (tick <= floor) run.violation(`J-TICK: ${name} starts ${tick} after ${floor}`);
     this.#last.set(name, { id, tick });
     run.mark('tick');
   }
