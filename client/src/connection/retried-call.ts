@@ -6,7 +6,6 @@
  * - At most one attempt runs. No ending waits for it, but each withdraws its request, unless that was sent already.
  * - After `close()`, a call rejects only when the session is closed. Otherwise its caller could exit the process, and
  *   leave the session and its ephemerals behind.
- * - While `close()` waits for late settlements, only bookkeeping is sent, and none that takes work: nobody would do that work.
  * - A settled call has no timer and no listener.
  */
 
@@ -25,7 +24,7 @@ import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import { describeError } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
-import { BEFORE_RESEND, FATE, ONE_ATTEMPT, TAKES_WORK } from '../operations/call-fate.ts';
+import { BEFORE_RESEND, FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
 import type { CallAttempt, OperationOptions } from '../operations/operation-options.ts';
 import type { RetryPolicy } from '../retry.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
@@ -77,8 +76,6 @@ export class RetriedCalls {
   readonly pending = new ListenerList<PendingCall>();
   /** The size of the calls that wait for a connection, or for their next attempt. */
   waitingBytes = 0;
-  /** `close()` was called, and waits for late settlements. */
-  isClosing = false;
 
   constructor(host: CallHost, settings: CallSettings) {
     this.host = host;
@@ -139,7 +136,7 @@ class RetriedCall<T> implements Caller, PendingCall {
   /** The handle of the session in which the call began. */
   readonly #firstHandle: ZooKeeper;
   readonly #startedAt: number;
-  #phase: 'attempting' | 'connecting' | 'pausing' | 'checking' | 'heldBack' | 'settled' = 'attempting';
+  #phase: 'attempting' | 'connecting' | 'pausing' | 'checking' | 'settled' = 'attempting';
   /** Ends `connecting` or `pausing`. The call counts among the waiting bytes for as long as it has this timer. */
   #phaseTimer: Timer | undefined;
   #resume: ((isConnected: boolean) => void) | undefined;
@@ -202,8 +199,11 @@ class RetriedCall<T> implements Caller, PendingCall {
     }
   }
 
+  /** It needs no connection: the handle keeps the request, as it would have without the check. */
   endCheck(): void {
-    if (this.#phase === 'checking') this.#attemptOrWait(true);
+    if (this.#phase !== 'checking') return;
+    this.#endPhase();
+    if (!this.#hasOutlivedSession()) this.#send();
   }
 
   /** Later pauses stay whole: the request itself may be what makes the server hang up. */
@@ -215,11 +215,6 @@ class RetriedCall<T> implements Caller, PendingCall {
     const { host } = this.#calls;
     this.#endPhase();
     if (this.#hasOutlivedSession()) return;
-    // A checked request would have left before the close, but for its check.
-    if (this.#calls.isClosing && !isChecked && (this.#terms.lasting === 'no' || this.#options[TAKES_WORK])) {
-      this.#phase = 'heldBack';
-      return;
-    }
     if (!this.#isReady()) {
       if (this.#options[ONE_ATTEMPT]) return this.#giveUp(host.connectionLoss(0));
       const waitMs = host.connectionTimeoutMs;
@@ -231,13 +226,17 @@ class RetriedCall<T> implements Caller, PendingCall {
     if (beforeResend !== undefined) {
       this.#phase = 'checking';
       return void beforeResend().then(
-        () => this.endCheck(),
+        () => this.#phase === 'checking' && this.#attemptOrWait(true),
         (error: unknown) => this.#giveUp(error),
       );
     }
+    this.#send();
+  }
+
+  #send(): void {
     this.attemptNumber++;
     try {
-      this.#attempt(host.zookeeper, this).then(
+      this.#attempt(this.#calls.host.zookeeper, this).then(
         (result) => this.#settle() && this.#resolve(result),
         (error: unknown) => this.#onFailure(error),
       );

@@ -18,9 +18,6 @@ export const ONE_ATTEMPT: unique symbol = Symbol.for('curator-ts.one-attempt');
  */
 export const BEFORE_RESEND: unique symbol = Symbol.for('curator-ts.before-resend');
 
-/** The option for bookkeeping that takes work out of a queue. A closing client does not send it. Earlier versions ignore it. */
-export const TAKES_WORK: unique symbol = Symbol.for('curator-ts.takes-work');
-
 /** The option that sets the id in the name of a protected create. It must be as unique as a random UUID. */
 export const PROTECTED_ID: unique symbol = Symbol.for('curator-ts.protected-id');
 

@@ -1,7 +1,7 @@
 import { type OptionNames, optionNames } from '../usage-warnings.ts';
 import type { Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
-import { BEFORE_RESEND, FATE, type Fate, ONE_ATTEMPT, TAKES_WORK } from './call-fate.ts';
+import { BEFORE_RESEND, FATE, type Fate, ONE_ATTEMPT } from './call-fate.ts';
 
 /**
  * The options that every operation of `CuratorFramework` accepts.
@@ -21,8 +21,6 @@ export interface OperationOptions {
   readonly [BEFORE_RESEND]?: (() => Promise<void>) | undefined;
   /** @internal Any truthy value. It is no flag that programs could misspell. */
   readonly [ONE_ATTEMPT]?: unknown;
-  /** @internal Any truthy value. */
-  readonly [TAKES_WORK]?: unknown;
 }
 
 /** Like `optionNames`, and adds the options that every operation has. */

@@ -4,7 +4,7 @@ import type { Zxid } from 'zookeeper-protocol-ts';
 import { isZooKeeperError, NoNodeError, type ZooKeeperError } from '../errors.ts';
 import { ANY_VERSION } from '../zookeeper/counters.ts';
 import type { MultiResult } from '../zookeeper/multi.ts';
-import { BEFORE_RESEND, FATE, newFate, TAKES_WORK } from './call-fate.ts';
+import { BEFORE_RESEND, FATE, newFate } from './call-fate.ts';
 import type { OperationOptions } from './operation-options.ts';
 import type { TransactionOp } from './transaction.ts';
 
@@ -58,14 +58,7 @@ export async function tryTransaction(
     : undefined;
   try {
     if (isLate && verify !== undefined) await verify();
-    const takesWork = ops.some((op) => taking.has(op));
-    const all = await client.transaction(steps, {
-      signal,
-      timeoutMs,
-      [FATE]: fate,
-      [BEFORE_RESEND]: verify,
-      [TAKES_WORK]: takesWork,
-    });
+    const all = await client.transaction(steps, { signal, timeoutMs, [FATE]: fate, [BEFORE_RESEND]: verify });
     const results = steps === ops ? all : all.filter(({ kind }, index) => kind === owners[index]?.kind);
     let byOp: Map<TransactionOp, MultiResult | undefined> | undefined;
     const resultOf = (op: TransactionOp) => {
@@ -79,17 +72,6 @@ export async function tryTransaction(
     if (op === undefined) throw error;
     return { kind: 'refused', op, code: error.code, error, wasResent: fate.wasResent };
   }
-}
-
-const taking = new WeakSet<TransactionOp>();
-
-/**
- * For bookkeeping after which a message or job is lost, or counts a crash, unless it runs. While `close()` waits for late
- * settlements, its transaction is not sent. Only `tryTransaction` obeys this.
- */
-export function takingWork(op: TransactionOp): TransactionOp {
-  taking.add(op);
-  return op;
 }
 
 /** The czxid of the znode that an operation is meant for. */

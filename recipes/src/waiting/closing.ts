@@ -1,6 +1,6 @@
 /** Limits on how long a recipe waits for its cleanup when the servers do not respond. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { onAbort, workloadOf } from 'zookeeper-client-ts/internal';
+import { onAbort } from 'zookeeper-client-ts/internal';
 import { canWrite } from './outage.ts';
 
 /** Resolves when `work` is done or the client can't write; the work then continues. `work` must not reject. */
@@ -32,18 +32,6 @@ export function doneUnlessSlow({ clock }: CuratorFramework, cleanUp: Promise<voi
       resolve();
     });
   });
-}
-
-/** Like {@link doneUnlessOffline}. A `close` of the client that follows gives the work a moment to get a connection. */
-export async function doneOrLeftToClose(
-  client: CuratorFramework,
-  work: Promise<void> = Promise.resolve(),
-): Promise<void> {
-  await doneUnlessOffline(client, work);
-  const workload = workloadOf(client);
-  // A client of 0.5.0 would begin other work during the wait. A drain waits for the work by itself, within its deadline.
-  if (workload?.beginClose === undefined || workload.isStopped) return;
-  if (client.state === 'SUSPENDED') workload.addLateSettlement?.(doneUnlessSlow(client, work));
 }
 
 interface Limit {

@@ -7,7 +7,6 @@ import { createServer } from 'node:http';
 import { Registry } from 'prom-client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { closeOnSignals, hasCode, isRetryable } from 'zookeeper-client-ts';
-import { workloadOf } from 'zookeeper-client-ts/internal';
 import * as clientStreams from 'zookeeper-client-ts/rx';
 import { consoleHandler } from 'zookeeper-console-ts/handler';
 import * as recipes from 'zookeeper-recipes-ts';
@@ -148,20 +147,6 @@ describeSince('dd7f5f9', "today's recipes on a released client", () => {
       await completed;
       expect((await waits).map(({ reason }) => reason?.code)).toEqual(['CLIENT_CLOSED', 'CLIENT_CLOSED']);
       expect(held.signal.reason).toMatchObject({ reason: 'CLIENT_CLOSED' });
-    }));
-
-  it.concurrent('closing the client waits for an acknowledgement only if the client can hold back other work', () =>
-    withClient(connect, async (client, server) => {
-      const queue = new recipes.DistributedQueue(client, '/messages');
-      queue.on('error', () => undefined);
-      await queue.put(Buffer.from('item'));
-      await new Promise((onCall) =>
-        queue.onMessage(() => server.stop().then(() => onCall(client.waitForState('SUSPENDED')))),
-      );
-      await queue.close();
-      const closed = client.close();
-      expect(client.lifecycle).toBe(workloadOf(client)?.beginClose === undefined ? 'STOPPED' : 'STARTED');
-      await closed;
     }));
 
   it('the metrics count the requests of the client, and the locks on it', async () => {

@@ -48,19 +48,37 @@ it.each([
   expect(taken?.held?.isHeld()).toBe(other === 'holds' ? true : undefined);
 });
 
-it('a lost acknowledgement is resent, also if the client closes as soon as it has a connection', async () => {
-  const faults: MessageFault[] = [];
-  const run = await connected({ faults });
+it.each(['SUSPENDED', 'RECONNECTED'] as const)(
+  'a lost acknowledgement is resent, also if the client closes as soon as it is %s',
+  async (state) => {
+    const faults: MessageFault[] = [];
+    const run = await connected({ faults });
+    const { queue } = newQueue(run.client);
+    await run.perform(() => queue.put('old'));
+    const message = await run.perform(() => next(consumerOf(queue)));
+    await run.runFor(1_500);
+    faults.push({ message: run.wire.messages.request + 1, direction: 'request', kind: 'cut before' });
+    await run.perform(async () => {
+      message.ack().catch(() => undefined);
+      await run.client.waitForState('SUSPENDED');
+      if (state === 'RECONNECTED') await run.client.blockUntilConnected();
+      await run.client.close();
+    });
+    expect(left(run).items).toBe(0);
+  },
+);
+
+it('a close in an outage sends no acknowledgement without the write that came before it', async () => {
+  const run = await connected();
   const { queue } = newQueue(run.client);
   await run.perform(() => queue.put('old'));
   const message = await run.perform(() => next(consumerOf(queue)));
-  await run.runFor(1_500);
-  faults.push({ message: run.wire.messages.request + 1, direction: 'request', kind: 'cut before' });
-  await run.perform(async () => {
-    message.ack().catch(() => undefined);
-    await run.client.waitForState('SUSPENDED');
-    await run.client.blockUntilConnected();
-    await run.client.close();
-  });
-  expect(left(run).items).toBe(0);
+  run.wire.refuses = true;
+  run.wire.breakAll();
+  await run.runUntil(() => run.client.state === 'SUSPENDED', 100);
+  await run.perform(() => void Promise.allSettled([run.client.create('/result'), message.ack()]));
+  await run.perform(() => queue.close());
+  run.wire.refuses = false;
+  await run.perform(() => run.client.close());
+  expect(left(run).items === 1 || run.textAt('/result') !== undefined).toBe(true);
 });
