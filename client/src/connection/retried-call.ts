@@ -194,12 +194,12 @@ class RetriedCall<T> implements Caller, PendingCall {
       return;
     } else if (this.#isReady()) {
       if (this.#phase === 'connecting' || this.#pausesUntilReconnect()) this.#resume?.(true);
-    } else if (this.#options[ONE_ATTEMPT]) {
+    } else if (this.#options[ONE_ATTEMPT] && this.#options[ONE_ATTEMPT] !== 'toItsEnd') {
       this.#giveUp(host.connectionLoss(0));
     }
   }
 
-  /** It needs no connection: the handle keeps the request, as it would have without the check. */
+  /** It needs no connection: the handle still has the check, so it would have had the request in its place. */
   endCheck(): void {
     if (this.#phase !== 'checking') return;
     this.#endPhase();
@@ -227,7 +227,11 @@ class RetriedCall<T> implements Caller, PendingCall {
       this.#phase = 'checking';
       return void beforeResend().then(
         () => this.#phase === 'checking' && this.#attemptOrWait(true),
-        (error: unknown) => this.#giveUp(error),
+        (error: unknown) => {
+          if (this.#phase !== 'checking') return;
+          this.attemptNumber++;
+          this.#onFailure(error);
+        },
       );
     }
     this.#send();

@@ -4,7 +4,7 @@ import type { Zxid } from 'zookeeper-protocol-ts';
 import { isZooKeeperError, NoNodeError, type ZooKeeperError } from '../errors.ts';
 import { ANY_VERSION } from '../zookeeper/counters.ts';
 import type { MultiResult } from '../zookeeper/multi.ts';
-import { BEFORE_RESEND, FATE, newFate } from './call-fate.ts';
+import { BEFORE_RESEND, FATE, newFate, ONE_ATTEMPT } from './call-fate.ts';
 import type { OperationOptions } from './operation-options.ts';
 import type { TransactionOp } from './transaction.ts';
 
@@ -31,13 +31,16 @@ export type TransactionOutcome = AppliedTransaction | RefusedTransaction;
 
 interface TransactionClient {
   transaction(ops: readonly TransactionOp[], options: OperationOptions): Promise<MultiResult[]>;
-  checkExists(path: string): Promise<{ readonly czxid: Zxid } | undefined>;
+  checkExists(path: string, options: OperationOptions): Promise<{ readonly czxid: Zxid } | undefined>;
 }
 
 interface TryOptions extends OperationOptions {
   /** The connection was lost since the znodes were read, so {@link onZnode} applies to the first attempt too. */
   readonly isLate?: boolean;
 }
+
+/** A check that outlasted an outage would let a close send its transaction without the calls that came before it. */
+const AS_AN_ATTEMPT = { [ONE_ATTEMPT]: 'toItsEnd' };
 
 /** Rejects if the outcome is unknown, or if the transaction is refused as a whole, for example for its size. */
 export async function tryTransaction(
@@ -51,13 +54,13 @@ export async function tryTransaction(
   const owners = steps === ops ? ops : ops.flatMap((op) => toSteps(op).map(() => op));
   let gone: TransactionOp | undefined;
   const verify = ops.some((op) => meant.has(op))
-    ? async () => {
-        gone = await findGone(client, ops);
+    ? async (options: OperationOptions = AS_AN_ATTEMPT) => {
+        gone = await findGone(client, ops, options);
         if (gone !== undefined) throw new NoNodeError(gone.path);
       }
     : undefined;
   try {
-    if (isLate && verify !== undefined) await verify();
+    if (isLate && verify !== undefined) await verify({});
     const all = await client.transaction(steps, { signal, timeoutMs, [FATE]: fate, [BEFORE_RESEND]: verify });
     const results = steps === ops ? all : all.filter(({ kind }, index) => kind === owners[index]?.kind);
     let byOp: Map<TransactionOp, MultiResult | undefined> | undefined;
@@ -86,9 +89,13 @@ export function onZnode(op: TransactionOp, czxid: Zxid): TransactionOp {
   return op;
 }
 
-async function findGone(client: TransactionClient, ops: readonly TransactionOp[]): Promise<TransactionOp | undefined> {
+async function findGone(
+  client: TransactionClient,
+  ops: readonly TransactionOp[],
+  options: OperationOptions,
+): Promise<TransactionOp | undefined> {
   const marked = ops.filter((op) => meant.has(op));
-  const stats = await Promise.all(marked.map(({ path }) => client.checkExists(path)));
+  const stats = await Promise.all(marked.map(({ path }) => client.checkExists(path, options)));
   return marked.find((op, index) => stats[index]?.czxid !== meant.get(op));
 }
 

@@ -68,17 +68,25 @@ it.each(['SUSPENDED', 'RECONNECTED'] as const)(
   },
 );
 
-it('a close in an outage sends no acknowledgement without the write that came before it', async () => {
-  const run = await connected();
-  const { queue } = newQueue(run.client);
-  await run.perform(() => queue.put('old'));
-  const message = await run.perform(() => next(consumerOf(queue)));
-  run.wire.refuses = true;
-  run.wire.breakAll();
-  await run.runUntil(() => run.client.state === 'SUSPENDED', 100);
-  await run.perform(() => void Promise.allSettled([run.client.create('/result'), message.ack()]));
-  await run.perform(() => queue.close());
-  run.wire.refuses = false;
-  await run.perform(() => run.client.close());
-  expect(left(run).items === 1 || run.textAt('/result') !== undefined).toBe(true);
-});
+it.each(['in the outage', 'just before it'] as const)(
+  'a close sends no acknowledgement without the write that came first, if both were made %s',
+  async (when) => {
+    const faults: MessageFault[] = [];
+    const run = await connected({ faults });
+    const { queue } = newQueue(run.client);
+    await run.perform(() => queue.put('old'));
+    const message = await run.perform(() => next(consumerOf(queue)));
+    await run.runFor(1_500);
+    run.wire.refuses = true;
+    if (when === 'in the outage') {
+      run.wire.breakAll();
+      await run.runUntil(() => run.client.state === 'SUSPENDED', 100);
+    } else faults.push({ message: run.wire.messages.request + 1, direction: 'request', kind: 'cut before' });
+    await run.perform(() => void Promise.allSettled([run.client.create('/result'), message.ack()]));
+    await run.runFor(500);
+    await run.perform(() => queue.close());
+    run.wire.refuses = false;
+    await run.perform(() => run.client.close());
+    expect([left(run).items, run.textAt('/result')]).toEqual([1, undefined]);
+  },
+);
