@@ -263,7 +263,7 @@ class EnsembleLife {
       this.#activations.push({ name, atMs: nowMs, change: changeOf(member) });
     const changeAtRollCall = (rival: string): bigint =>
       this.#activations.findLast((each) => each.name === rival && each.atMs <= nowMs - 1000)?.change ?? 0n;
-    if (waitsForOnlyVoter(ensemble.running, name, line)) return true;
+    if (waitsForOnlyVoter(ensemble.running, { name, line }, this.#history.wasBegun)) return true;
     if (hasUnbegunEpoch(ensemble.running, { name, line }, this.#history.wasBegun)) return true;
     if (!needsRestart(ensemble.running, name, line))
       return waitsForLaggard(ensemble.running, { name, line }, changeAtRollCall);

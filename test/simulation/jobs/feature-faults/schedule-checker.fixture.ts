@@ -7,6 +7,8 @@ import type { RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import { type Claim, EXTENSION, type QueueTree, type StoredJob } from './queue-tree.fixture.ts';
 
 const SCHEDULES = `${EXTENSION}/schedules`;
+/** The longest session timeout of these runs. */
+const ARRIVES_WITHIN_MS = 5000;
 
 export class ScheduleChecker {
   /** The ids of the jobs that a program has told to start early. */
@@ -17,7 +19,7 @@ export class ScheduleChecker {
   /** By id: the serial with which a schedule has added the job. */
   readonly #serials = new Map<string, string>();
   /** The calls of `setSchedule` that may yet arrive. `missed` counts the schedules of that name that were created meanwhile. */
-  readonly #underWay = new Set<{ readonly name: string; readonly tick: number; missed: number }>();
+  readonly #underWay = new Set<{ readonly name: string; readonly tick: number; missed: number; untilMs: number }>();
   /** By the id of a new schedule's first job: the tick that it must follow. */
   readonly #floors = new Map<string, number>();
   #knownNames: readonly string[] = [];
@@ -52,17 +54,21 @@ export class ScheduleChecker {
     return this.#last.get(name)?.tick ?? 0;
   }
 
-  /** After a rejection, the transaction may still arrive. */
+  /** After a rejection, the transaction may still arrive, until the server gives up its connection. */
   async whileSetting<T>(name: string, call: () => Promise<T>): Promise<T> {
-    const setting = { name, tick: this.lastTickOf(name), missed: 0 };
+    const setting = { name, tick: this.lastTickOf(name), missed: 0, untilMs: Number.POSITIVE_INFINITY };
     this.#underWay.add(setting);
-    const result = await call();
-    this.#underWay.delete(setting);
-    return result;
+    try {
+      const result = await call();
+      this.#underWay.delete(setting);
+      return result;
+    } finally {
+      setting.untilMs = this.#run.world.nowMs + ARRIVES_WITHIN_MS;
+    }
   }
 
   #onCreated(name: string, job: string): void {
-    const calls = [...this.#underWay].filter((call) => call.name === name);
+    const calls = [...this.#underWay].filter((call) => call.name === name && call.untilMs >= this.#run.world.nowMs);
     const ticks = calls.filter(({ missed }) => missed > 0).map(({ tick }) => tick);
     if (ticks.length > 0) this.#floors.set(job, Math.min(...ticks));
     for (const call of calls) call.missed++;
