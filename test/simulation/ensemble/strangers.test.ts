@@ -5,15 +5,7 @@ import { monitorValues } from '../../../server/src/admin/monitor.ts';
 import { whyNotReady } from '../../../server/src/admin/readiness.ts';
 import { installBackup, type RestoreOptions } from '../../../server/src/admin/restore.ts';
 import { likeApache, loadReleasedServer } from './versions.fixture.ts';
-import {
-  AS_IN_THE_CHART,
-  EMPTY,
-  INITIALIZED,
-  Installation,
-  treeOf,
-  type Volume,
-  withoutId,
-} from './volumes.fixture.ts';
+import { AS_IN_THE_CHART, EMPTY, INITIALIZED, Installation, treeOf, withoutId } from './volumes.fixture.ts';
 
 const ALL = ['s1', 's2', 's3'];
 const idOf = (site: Installation, name: string) =>
@@ -320,29 +312,27 @@ describe('a second server with the number of a member', () => {
     expect(site.whyOut('x1')).toContain('none of the configured members');
   });
 
-  it.for([
-    ['its own volume', (volume: Volume) => volume],
-    ['a volume without an id', withoutId],
-    ['an empty volume', () => EMPTY],
-  ] as const)('gives way to an original that starts later, with %s', async ([, volumeOf]) => {
+  it('gives way to the original, if it has started with the same settings while that was down', async () => {
     const site = await new Installation({ settings: AS_IN_THE_CHART }).install();
     site.stop('s3');
     site.start('copy', site.volume('s3'), { myid: 3 });
     await site.untilServing(['copy']);
-    site.start('s3', volumeOf(site.volume('s3')));
+    site.start('s3');
     await site.ticks(12);
     expect(site.serving.toSorted()).toEqual(ALL);
     expect(site.log).toContainEqual(expect.stringMatching(/^copy: this server stops: another server answers/));
   });
 
-  it('goes on if its name leads to a new server of another ensemble', async () => {
+  it('keeps its place beside an empty original, which could not replace it in the quorum', async () => {
     const site = await new Installation({ settings: AS_IN_THE_CHART }).install();
     site.stop('s3');
     site.start('copy', site.volume('s3'), { myid: 3 });
     await site.untilServing(['copy']);
-    site.start('s3', EMPTY, { listed: ['x1', 'x2', 'x3'] });
+    site.stop('s1');
     await site.ticks(12);
-    expect(site.serving.toSorted()).toEqual(['copy', 's1', 's2']);
+    site.start('s3', EMPTY);
+    await site.ticks(12);
+    expect(site.serving.toSorted()).toEqual(['copy', 's2']);
   });
 
   it('does not displace the one that follows', async () => {

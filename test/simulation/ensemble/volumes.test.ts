@@ -69,6 +69,7 @@ async function live(seed: number) {
     }
     const copying = isChart ? random.next() : 1;
     const original = pick(names);
+    const hasId = site.volume(original).has('ensemble-id');
     if (copying < 0.3) site.start('copy', site.volume(original), { myid: Number(original.slice(1)) });
     else if (copying < 0.6) {
       site.start(original.replace('s', 'x'), withoutLists(site.volume(original)), { listed: staging });
@@ -89,7 +90,9 @@ async function live(seed: number) {
         .server(name)
         .view()
         .ensemble.ensemble.member(Number(original.slice(1)));
-    expect(site.serving.filter((name) => !names.includes(name) && isListed(name))).toEqual([]);
+    // A copy that started first gives way only to an original with its id. One without may have no data to take its place.
+    const mayStay = !hasId && restarted.has(original) && !site.serving.includes(original) ? ['copy'] : [];
+    expect(site.serving.filter((name) => ![...names, ...mayStay].includes(name) && isListed(name))).toEqual([]);
     // One tree is easy to have if nobody serves. But while a quorum is down, a leftover single voter may begin to serve.
     const isQuorum = (servers: string[]) => list?.hasQuorum((voter) => servers.includes(`s${voter}`));
     const hasRunThroughout = isQuorum([...intact].filter((name) => !restarted.has(name)));
@@ -133,7 +136,7 @@ it.for([
   ['an empty volume', 197956536],
   ['a volume without an id', 371171804],
 ] as const)(
-  'a copy that starts just before its original gives way, if both have %s',
+  'a copy that starts just before its original leaves one tree, if both have %s',
   { tags: ['long'] },
   async ([, seed]) => {
     await live(seed);
