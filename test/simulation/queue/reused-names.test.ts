@@ -81,8 +81,10 @@ it.each(['in the outage', 'just before it'] as const)(
     if (when === 'in the outage') {
       run.wire.breakAll();
       await run.runUntil(() => run.client.state === 'SUSPENDED', 100);
-    } else faults.push({ message: run.wire.messages.request + 1, direction: 'request', kind: 'cut before' });
+    } else faults.push({ message: run.wire.messages.request + 1, direction: 'request', kind: 'one way' });
     await run.perform(() => void Promise.allSettled([run.client.create('/result'), message.ack()]));
+    await run.runFor(50);
+    run.wire.breakAll();
     await run.runFor(500);
     await run.perform(() => queue.close());
     run.wire.refuses = false;
