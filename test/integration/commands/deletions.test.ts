@@ -351,6 +351,8 @@ it.each(DELETIONS.map((each) => [each.name, each] as const))(
 );
 
 describe('with default settings, no confirmed write is lost when dataDir is deleted', () => {
+  const hasNoticed = ({ log }: ServerProcess) => log.includes('the memory is saved in');
+
   /** Clients of all servers write, until those of `hurt` are refused. @returns the names that were confirmed */
   async function deleteUnderLoad(all: ServerProcess[], hurt: ServerProcess[]): Promise<string[]> {
     await Promise.all(all.map((server) => server.start()));
@@ -365,16 +367,18 @@ describe('with default settings, no confirmed write is lost when dataDir is dele
     // In one step, so that the test knows which folder gets the file.
     for (const { dataDir } of hurt) fs.renameSync(dataDir, `${dataDir}-deleted`);
     for (const { dataDir } of hurt) fs.rmSync(`${dataDir}-deleted`, { recursive: true });
-    await Promise.all(hurt.map((server) => server.rescued()));
+    // Once two of three have left, no write reaches the third. It then notices at its stop.
+    await expect.poll(() => hurt.filter(hasNoticed).length).toBeGreaterThanOrEqual(Math.min(hurt.length, 2));
     isOver = true;
     await ended;
     return confirmed;
   }
 
   async function stopAsTold(server: ServerProcess) {
-    const rescued = await server.rescued();
-    expect(rescued.message).toContain(`Stop this server (process ${server.pid})`);
+    if (hasNoticed(server))
+      expect((await server.rescued()).message).toContain(`Stop this server (process ${server.pid})`);
     expect(await server.stop()).toBe(0);
+    const rescued = await server.rescued();
     const [, id, myid] = /Otherwise write (\d+) into (.*?myid), and create its folder/.exec(rescued.message) ?? [];
     if (id !== undefined) {
       fs.mkdirSync(dirname(myid));
@@ -394,9 +398,20 @@ describe('with default settings, no confirmed write is lost when dataDir is dele
     await expectAll([await server.start()], confirmed);
   });
 
-  it('on all of three', async () => {
+  /** No write reaches the first server after its folder is gone, because it has lost its leader. */
+  async function deleteOneWithoutLeader([first, ...others]: ServerProcess[]): Promise<string[]> {
+    const confirmed = await deleteUnderLoad([first, ...others], others);
+    await expect.poll(() => first.ask('srvr')).not.toContain('Mode: ');
+    fs.rmSync(first.dataDir, { recursive: true });
+    return confirmed;
+  }
+
+  it.each([
+    ['on all of three', (all: ServerProcess[]) => deleteUnderLoad(all, all)],
+    ['on all of three, of which one has lost its leader before', deleteOneWithoutLeader],
+  ])('%s', async (_, deleteFolders) => {
     const all = await ServerProcess.three();
-    const confirmed = await deleteUnderLoad(all, all);
+    const confirmed = await deleteFolders(all);
     const stopped = await Promise.all(all.map(stopAsTold));
     const [newest, second, third] = stopped.sort((one, other) => Number(other.zxid - one.zxid));
     expect(newest.message).toContain('stop them all, and recover only one: a member with the highest zxid');
