@@ -34,7 +34,9 @@ const ADD_NODE = `
   case $1 in /usr/*) cp $1 local/bin/node ;; *) ln -s $1 local/bin/node ;; esac
   cp -r "$(dirname "$(readlink -f "$(command -v npm)")")/.." local/lib/node_modules/npm
   for each in npm npx; do ln -s ../lib/node_modules/npm/bin/$each-cli.js local/bin/$each; done
-  printf '%s\\n' offline=true update-notifier=false audit=false prefix=/usr/local "registry=$(npm config get registry)" > npmrc`;
+  printf '%s\\n' offline=true update-notifier=false audit=false prefix=/usr/local "registry=$(npm config get registry)" > npmrc
+  # The cache has only the versions that this date has chosen.
+  [ -z "$npm_config_before" ] || echo "before=$npm_config_before" >> npmrc`;
 
 /** The only units of the system that a machine has. So no service of the host starts, and nothing touches its kernel. */
 const UNITS =
