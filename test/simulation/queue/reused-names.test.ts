@@ -48,15 +48,21 @@ it.each([
   expect(taken?.held?.isHeld()).toBe(other === 'holds' ? true : undefined);
 });
 
+/** The client holds the queue's only message, and is idle. */
+async function holdingOne() {
+  const faults: MessageFault[] = [];
+  const run = await connected({ faults });
+  const { queue } = newQueue(run.client);
+  await run.perform(() => queue.put('old'));
+  const message = await run.perform(() => next(consumerOf(queue)));
+  await run.runFor(1_500);
+  return { run, faults, queue, message };
+}
+
 it.each(['SUSPENDED', 'RECONNECTED'] as const)(
   'a lost acknowledgement is resent, also if the client closes as soon as it is %s',
   async (state) => {
-    const faults: MessageFault[] = [];
-    const run = await connected({ faults });
-    const { queue } = newQueue(run.client);
-    await run.perform(() => queue.put('old'));
-    const message = await run.perform(() => next(consumerOf(queue)));
-    await run.runFor(1_500);
+    const { run, faults, message } = await holdingOne();
     faults.push({ message: run.wire.messages.request + 1, direction: 'request', kind: 'cut before' });
     await run.perform(async () => {
       message.ack().catch(() => undefined);
@@ -71,12 +77,7 @@ it.each(['SUSPENDED', 'RECONNECTED'] as const)(
 it.each(['in the outage', 'just before it'] as const)(
   'a close sends no acknowledgement without the write that came first, if both were made %s',
   async (when) => {
-    const faults: MessageFault[] = [];
-    const run = await connected({ faults });
-    const { queue } = newQueue(run.client);
-    await run.perform(() => queue.put('old'));
-    const message = await run.perform(() => next(consumerOf(queue)));
-    await run.runFor(1_500);
+    const { run, faults, queue, message } = await holdingOne();
     run.wire.refuses = true;
     if (when === 'in the outage') {
       run.wire.breakAll();
