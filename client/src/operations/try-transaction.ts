@@ -35,8 +35,8 @@ interface TransactionClient {
 }
 
 interface TryOptions extends OperationOptions {
-  /** The connection was lost since the znodes were read, so {@link onZnode} applies to the first attempt too. */
-  readonly isLate?: boolean;
+  /** The attempts that {@link onZnode} applies to. `all` is for operations that another transaction may have applied. */
+  readonly checks?: 'none' | 'resent' | 'all';
 }
 
 /** A check that outlasted an outage would let a close send its transaction without the calls that came before it. */
@@ -46,21 +46,22 @@ const AS_AN_ATTEMPT = { [ONE_ATTEMPT]: 'toItsEnd' };
 export async function tryTransaction(
   client: TransactionClient,
   ops: readonly TransactionOp[],
-  { signal, timeoutMs, isLate }: TryOptions = {},
+  { signal, timeoutMs, checks = 'resent' }: TryOptions = {},
 ): Promise<TransactionOutcome> {
   const fate = newFate();
   const steps = ops.some(needsTwoSteps) ? ops.flatMap(toSteps) : ops;
   /** For each step, the caller's operation. */
   const owners = steps === ops ? ops : ops.flatMap((op) => toSteps(op).map(() => op));
   let gone: TransactionOp | undefined;
-  const verify = ops.some((op) => meant.has(op))
-    ? async (options: OperationOptions = AS_AN_ATTEMPT) => {
-        gone = await findGone(client, ops, options);
-        if (gone !== undefined) throw new NoNodeError(gone.path);
-      }
-    : undefined;
+  const verify =
+    checks !== 'none' && ops.some((op) => meant.has(op))
+      ? async (options: OperationOptions = AS_AN_ATTEMPT) => {
+          gone = await findGone(client, ops, options);
+          if (gone !== undefined) throw new NoNodeError(gone.path);
+        }
+      : undefined;
   try {
-    if (isLate && verify !== undefined) await verify({});
+    if (checks === 'all' && verify !== undefined) await verify({});
     const all = await client.transaction(steps, { signal, timeoutMs, [FATE]: fate, [BEFORE_RESEND]: verify });
     const results = steps === ops ? all : all.filter(({ kind }, index) => kind === owners[index]?.kind);
     let byOp: Map<TransactionOp, MultiResult | undefined> | undefined;

@@ -1,5 +1,5 @@
 /** Once the server has swept an empty queue, its names come again. A resent deletion must spare the new znodes. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { QueueMessage } from 'zookeeper-recipes-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
@@ -46,6 +46,45 @@ it.each([
   await run.runFor(1_000);
   expect([left(run).items, left(run).errors, errors]).toEqual([1, how === 'reject' ? 1 : 0, []]);
   expect(taken?.held?.isHeld()).toBe(other === 'holds' ? true : undefined);
+});
+
+it('acknowledgements that shared a transaction spare the new items', async () => {
+  const faults: MessageFault[] = [];
+  const run = await connected({ faults });
+  const { queue } = newQueue(run.client);
+  await run.perform(() => Promise.all([queue.put('a'), queue.put('b')]));
+  const consumer = consumerOf(queue, { prefetch: 2 });
+  const messages = await run.perform(async () => [await next(consumer), await next(consumer)]);
+  await run.runFor(1_500);
+  faults.push({ message: run.wire.messages.reply + 1, direction: 'reply', kind: 'cut before' });
+  run.wire.refuses = true;
+  const [settled] = await run.perform(() => [Promise.all(messages.map(({ ack }) => ack()))]);
+  await run.runUntil(() => left(run).items === 0, 1_000);
+  const others = await startAnew(run);
+  await run.performElsewhere(() => next(consumerOf(others)));
+  run.wire.refuses = false;
+  await run.perform(() => settled);
+  expect(left(run)).toMatchObject({ items: 1, locks: 1 });
+});
+
+it('an acknowledgement that was lost with a claim waits for no check, also if a rival has taken the claimed item', async () => {
+  const faults: MessageFault[] = [];
+  const run = await connected({ faults });
+  const { queue } = newQueue(run.client);
+  await run.perform(() => Promise.all([queue.put('a'), queue.put('b')]));
+  const consumer = consumerOf(queue);
+  const message = await run.perform(() => next(consumer));
+  await run.runFor(1_500);
+  faults.push({ message: run.wire.messages.request + 1, direction: 'request', kind: 'cut before' });
+  run.wire.refuses = true;
+  await run.perform(() => void Promise.allSettled([message.ack(), consumer.next()]));
+  await run.runFor(500);
+  await run.performElsewhere(() => next(consumerOf(newQueue(run.other).queue)));
+  run.wire.refuses = false;
+  const exists = vi.spyOn(run.client.zookeeper, 'exists');
+  await run.runUntil(() => left(run).items === 1, 5_000);
+  expect(run.childrenAt('/queue')).toEqual(['queue-0000000001']);
+  expect(exists.mock.calls.map(([path]) => path)).not.toContain('/queue-locks/queue-0000000000');
 });
 
 /** The client holds the queue's only message, and is idle. */
