@@ -22,7 +22,7 @@ export interface BatchOptions {
   readonly onSent?: (() => void) | undefined;
   /** Whether the server would refuse the operations. Not asked once they may have been applied. */
   readonly isFutile?: (() => boolean) | undefined;
-  /** The operations lock an item. Once they are applied, the queue is not empty, so none of its names can come again. */
+  /** The operations lock an item. Unless somebody deletes it in spite of the lock, no name of the queue can come again. */
   readonly isClaim?: boolean | undefined;
 }
 
