@@ -106,7 +106,9 @@ it.for([
   await close();
   if (lives > 1) {
     await open(data, { dataLogDir: join(home, 'log') });
-    await expect.poll(() => fs.readdirSync(join(data, 'version-2')).join()).toMatch(/snapshot\.[1-9a-f][\da-f]*(,|$)/);
+    await expect
+      .poll(() => fs.readdirSync(join(data, 'version-2')).join())
+      .toMatch(/(^|,)snapshot\.[1-9a-f][\da-f]*(,|$)/);
   }
   fs.rmSync(join(data, 'txnlog-location'));
   expect(await backup(`file:${data}`)).toMatch(new RegExp(`^1 .*${reason}.*with --login and its zoo.cfg`));
