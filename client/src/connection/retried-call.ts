@@ -24,7 +24,7 @@ import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import { describeError } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
-import { BEFORE_RESEND, FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
+import { FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
 import type { CallAttempt, OperationOptions } from '../operations/operation-options.ts';
 import type { RetryPolicy } from '../retry.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
@@ -105,12 +105,6 @@ export class RetriedCalls {
   review(): void {
     for (const call of this.pending) call.review();
   }
-
-  /** Just before `close()`: a request that only awaits its {@link BEFORE_RESEND} is sent now, or it never would be. */
-  endChecks(): void {
-    // Released declarations reach `PendingCall`, so it can't get a new member.
-    for (const call of this.pending) (call as RetriedCall<unknown>).endCheck();
-  }
 }
 
 /**
@@ -136,7 +130,7 @@ class RetriedCall<T> implements Caller, PendingCall {
   /** The handle of the session in which the call began. */
   readonly #firstHandle: ZooKeeper;
   readonly #startedAt: number;
-  #phase: 'attempting' | 'connecting' | 'pausing' | 'checking' | 'settled' = 'attempting';
+  #phase: 'attempting' | 'connecting' | 'pausing' | 'settled' = 'attempting';
   /** Ends `connecting` or `pausing`. The call counts among the waiting bytes for as long as it has this timer. */
   #phaseTimer: Timer | undefined;
   #resume: ((isConnected: boolean) => void) | undefined;
@@ -194,16 +188,9 @@ class RetriedCall<T> implements Caller, PendingCall {
       return;
     } else if (this.#isReady()) {
       if (this.#phase === 'connecting' || this.#pausesUntilReconnect()) this.#resume?.(true);
-    } else if (this.#options[ONE_ATTEMPT] && this.#options[ONE_ATTEMPT] !== 'toItsEnd') {
+    } else if (this.#options[ONE_ATTEMPT]) {
       this.#giveUp(host.connectionLoss(0));
     }
-  }
-
-  /** It needs no connection: the handle still has the check, so it would have had the request in its place. */
-  endCheck(): void {
-    if (this.#phase !== 'checking') return;
-    this.#endPhase();
-    if (!this.#hasOutlivedSession()) this.#send();
   }
 
   /** Later pauses stay whole: the request itself may be what makes the server hang up. */
@@ -211,7 +198,7 @@ class RetriedCall<T> implements Caller, PendingCall {
     return this.#phase === 'pausing' && this.#retryCount === 1 && this.#calls.settings.retriesOnReconnect === true;
   }
 
-  #attemptOrWait(isChecked = false): void {
+  #attemptOrWait(): void {
     const { host } = this.#calls;
     this.#endPhase();
     if (this.#hasOutlivedSession()) return;
@@ -222,25 +209,9 @@ class RetriedCall<T> implements Caller, PendingCall {
         isConnected ? this.#attemptOrWait() : this.#onFailure(host.connectionLoss(waitMs)),
       );
     }
-    const beforeResend = this.attemptNumber > 0 && !isChecked ? this.#options[BEFORE_RESEND] : undefined;
-    if (beforeResend !== undefined) {
-      this.#phase = 'checking';
-      return void beforeResend().then(
-        () => this.#phase === 'checking' && this.#attemptOrWait(true),
-        (error: unknown) => {
-          if (this.#phase !== 'checking') return;
-          this.attemptNumber++;
-          this.#onFailure(error);
-        },
-      );
-    }
-    this.#send();
-  }
-
-  #send(): void {
     this.attemptNumber++;
     try {
-      this.#attempt(this.#calls.host.zookeeper, this).then(
+      this.#attempt(host.zookeeper, this).then(
         (result) => this.#settle() && this.#resolve(result),
         (error: unknown) => this.#onFailure(error),
       );

@@ -8,15 +8,9 @@ export const FATE: unique symbol = Symbol.for('curator-ts.fate');
 
 /**
  * The option for a call that neither waits nor retries. It rejects with `ConnectionLossError` as soon as the client has
- * no server with a quorum. With the value `'toItsEnd'`, it waits until its request has failed, as an attempt of any call does.
+ * no server with a quorum.
  */
 export const ONE_ATTEMPT: unique symbol = Symbol.for('curator-ts.one-attempt');
-
-/**
- * The option whose function is awaited before each attempt but the first. It is part of that attempt, so it must not
- * retry, and its rejection is the attempt's failure. A client of an earlier version ignores it.
- */
-export const BEFORE_RESEND: unique symbol = Symbol.for('curator-ts.before-resend');
 
 /** The option that sets the id in the name of a protected create. It must be as unique as a random UUID. */
 export const PROTECTED_ID: unique symbol = Symbol.for('curator-ts.protected-id');

@@ -1,7 +1,7 @@
 import { type OptionNames, optionNames } from '../usage-warnings.ts';
 import type { Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
-import { BEFORE_RESEND, FATE, type Fate, ONE_ATTEMPT } from './call-fate.ts';
+import { FATE, type Fate, ONE_ATTEMPT } from './call-fate.ts';
 
 /**
  * The options that every operation of `CuratorFramework` accepts.
@@ -17,8 +17,6 @@ export interface OperationOptions {
   readonly timeoutMs?: number | undefined;
   /** @internal */
   readonly [FATE]?: Fate | undefined;
-  /** @internal */
-  readonly [BEFORE_RESEND]?: (() => Promise<void>) | undefined;
   /** @internal Any truthy value. It is no flag that programs could misspell. */
   readonly [ONE_ATTEMPT]?: unknown;
 }

@@ -22,8 +22,6 @@ export interface BatchOptions {
   readonly onSent?: (() => void) | undefined;
   /** Whether the server would refuse the operations. Not asked once they may have been applied. */
   readonly isFutile?: (() => boolean) | undefined;
-  /** The operations lock an item. Unless somebody deletes it in spite of the lock, no name of the queue can come again. */
-  readonly isClaim?: boolean | undefined;
 }
 
 export type BatchOutcome = TransactionOutcome | { readonly kind: 'dropped' };
@@ -32,8 +30,6 @@ interface Member extends BatchOptions {
   readonly ops: readonly TransactionOp[];
   /** Whether one of its batches was resent. */
   wasResent: boolean;
-  /** A resent batch may have emptied the queue, so its names may belong to new znodes. */
-  mayBeSwept: boolean;
   readonly resolve: (outcome: BatchOutcome) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -55,9 +51,9 @@ export class TransactionBatches {
   }
 
   /** Applies the operations, or none. They are `dropped` if they are futile. Rejects as `tryTransaction` does. */
-  transaction(ops: readonly TransactionOp[], { onSent, isFutile, isClaim }: BatchOptions = {}): Promise<BatchOutcome> {
+  transaction(ops: readonly TransactionOp[], { onSent, isFutile }: BatchOptions = {}): Promise<BatchOutcome> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ ops, onSent, isFutile, isClaim, wasResent: false, mayBeSwept: false, resolve, reject });
+      this.#waiting.push({ ops, onSent, isFutile, wasResent: false, resolve, reject });
       if (this.#waiting.length === 1) this.#client.clock.soon(() => this.#send());
     });
   }
@@ -90,15 +86,11 @@ export class TransactionBatches {
     const joined: TransactionOp[] = [];
     for (const { ops } of members) for (const op of ops) joined.push(op);
     try {
-      // A rival often gets a resent claim refused. Each check before the next try would let a close repeat more work.
-      const hasClaim = members.some(({ isClaim }) => isClaim);
-      const checks = hasClaim ? 'none' : members.some(({ mayBeSwept }) => mayBeSwept) ? 'all' : 'resent';
-      const outcome = await tryTransaction(this.#client, joined, { checks });
+      const outcome = await tryTransaction(this.#client, joined);
       for (const member of members) {
         if (outcome.kind === 'applied') member.resolve(outcome);
         else {
           member.wasResent ||= outcome.wasResent;
-          member.mayBeSwept ||= outcome.wasResent && !hasClaim;
           if (members.length === 1) member.resolve({ ...outcome, wasResent: member.wasResent });
         }
       }

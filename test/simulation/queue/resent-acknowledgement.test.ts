@@ -1,10 +1,12 @@
-/** Once the server has swept an empty queue, its names come again. A resent deletion must spare the new znodes. */
-import { expect, it, vi } from 'vitest';
+/** An acknowledgement that is resent after a lost connection, beside a sweep of the queue or a close of the client. */
+import { expect, it } from 'vitest';
 import type { QueueMessage } from 'zookeeper-recipes-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { consumerOf, left, newQueue, next } from '../../support/recipes/queue.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
+
+const SWEEP_MS = 60_000;
 
 /** Deletes the queue as a sweep does, and puts `new` under the first name. */
 async function startAnew(run: ClientWorld) {
@@ -14,7 +16,6 @@ async function startAnew(run: ClientWorld) {
     await queue.put('new');
   });
   expect(run.childrenAt('/queue')).toEqual(['queue-0000000000']);
-  return queue;
 }
 
 const settlements = {
@@ -22,12 +23,7 @@ const settlements = {
   reject: (message: QueueMessage<string>) => message.reject(),
 };
 
-it.each([
-  ['ack', 'holds'],
-  ['ack', 'has not taken'],
-  ['reject', 'holds'],
-  ['reject', 'has not taken'],
-] as const)('the resent %s succeeds, and spares a new item that another consumer %s', async (how, other) => {
+it.each(['ack', 'reject'] as const)('the resent %s succeeds beside a new item of the same name', async (how) => {
   const faults: MessageFault[] = [];
   const run = await connected({ faults });
   const { queue, errors } = newQueue(run.client, { errorPath: '/errors' });
@@ -39,52 +35,31 @@ it.each([
   run.wire.refuses = true;
   const [settled] = await run.perform(() => [settlements[how](message).catch((error) => error)]);
   await run.runUntil(() => left(run).items === 0, 1_000);
-  const others = await startAnew(run);
-  const taken = other === 'holds' ? await run.performElsewhere(() => next(consumerOf(others))) : undefined;
+  await startAnew(run);
   run.wire.refuses = false;
   expect(await run.perform(() => settled)).toBeUndefined();
   await run.runFor(1_000);
   expect([left(run).items, left(run).errors, errors]).toEqual([1, how === 'reject' ? 1 : 0, []]);
-  expect(taken?.held?.isHeld()).toBe(other === 'holds' ? true : undefined);
 });
 
-it('acknowledgements that shared a transaction spare the new items', async () => {
+it('with keepPaths, a resent acknowledgement spares the next item, which another consumer holds', async () => {
   const faults: MessageFault[] = [];
   const run = await connected({ faults });
-  const { queue } = newQueue(run.client);
-  await run.perform(() => Promise.all([queue.put('a'), queue.put('b')]));
-  const consumer = consumerOf(queue, { prefetch: 2 });
-  const messages = await run.perform(async () => [await next(consumer), await next(consumer)]);
-  await run.runFor(1_500);
+  const [{ queue }, { queue: others }] = [run.client, run.other].map((each) => newQueue(each, { keepPaths: true }));
+  await run.perform(() => queue.put('old'));
+  const message = await run.perform(() => next(consumerOf(queue)));
+  // The outage spans the server's first sweep.
+  await run.runFor(SWEEP_MS - 500);
   faults.push({ message: run.wire.messages.reply + 1, direction: 'reply', kind: 'cut before' });
   run.wire.refuses = true;
-  const [settled] = await run.perform(() => [Promise.all(messages.map(({ ack }) => ack()))]);
+  const [settled] = await run.perform(() => [message.ack()]);
   await run.runUntil(() => left(run).items === 0, 1_000);
-  const others = await startAnew(run);
+  await run.runFor(1_000);
+  await run.performElsewhere(() => others.put('new'));
   await run.performElsewhere(() => next(consumerOf(others)));
   run.wire.refuses = false;
   await run.perform(() => settled);
   expect(left(run)).toMatchObject({ items: 1, locks: 1 });
-});
-
-it('an acknowledgement that was lost with a claim waits for no check, also if a rival has taken the claimed item', async () => {
-  const faults: MessageFault[] = [];
-  const run = await connected({ faults });
-  const { queue } = newQueue(run.client);
-  await run.perform(() => Promise.all([queue.put('a'), queue.put('b')]));
-  const consumer = consumerOf(queue);
-  const message = await run.perform(() => next(consumer));
-  await run.runFor(1_500);
-  faults.push({ message: run.wire.messages.request + 1, direction: 'request', kind: 'cut before' });
-  run.wire.refuses = true;
-  await run.perform(() => void Promise.allSettled([message.ack(), consumer.next()]));
-  await run.runFor(500);
-  await run.performElsewhere(() => next(consumerOf(newQueue(run.other).queue)));
-  run.wire.refuses = false;
-  const exists = vi.spyOn(run.client.zookeeper, 'exists');
-  await run.runUntil(() => left(run).items === 1, 5_000);
-  expect(run.childrenAt('/queue')).toEqual(['queue-0000000001']);
-  expect(exists.mock.calls.map(([path]) => path)).not.toContain('/queue-locks/queue-0000000000');
 });
 
 /** The client holds the queue's only message, and is idle. */
