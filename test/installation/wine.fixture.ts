@@ -13,7 +13,7 @@ const hasNode = WINDOWS_NODE !== '' && existsSync(join(WINDOWS_NODE, 'node.exe')
 
 export const lacksWine = isSkipped(
   'Windows',
-  ['wine', 'wineserver'],
+  ['wine', 'wineserver', 'setarch'],
   hasNode ? undefined : 'WINDOWS_NODE names no folder with node.exe',
 );
 
@@ -87,7 +87,9 @@ export class Wine {
       npm_config_offline: 'true',
       npm_config_update_notifier: 'false',
     };
-    const [code] = await once(spawn(program, words, { cwd, env, stdio: 'ignore' }), 'exit');
+    // A heap at a random address now and then covers a page that Wine needs. The program then ends without any output.
+    const fixed = ['--addr-no-randomize', program, ...words];
+    const [code] = await once(spawn('setarch', fixed, { cwd, env, stdio: 'ignore' }), 'exit');
     return code;
   }
 }
