@@ -27,8 +27,8 @@ export const classPath =
   ]
     .map((name) => `/usr/share/java/${name}.jar`)
     .join(':');
-const command = fileURLToPath(new URL('../../server/bin/zkserver.js', import.meta.url));
-const baselineCommand = join(process.env.BASELINE ?? '', 'server/bin/zkserver.js');
+const command = fileURLToPath(new URL('../../dist/zkserver.js', import.meta.url));
+const baselineCommand = join(process.env.BASELINE ?? '', 'dist/zkserver.js');
 /** Clock ticks per second in the kernel's CPU accounting. */
 const TICKS_PER_SECOND = 100;
 

@@ -1,6 +1,6 @@
 /**
  * The first step of `npm start` and `npm test`. It builds only what they run: `curator-ts` and the examples. Checking the
- * types and building the separate packages would take twice as long.
+ * types would take longer.
  */
 import { compile } from './compile.js';
 import { installIfMissing } from './install.js';

@@ -3,12 +3,9 @@ import { existsSync } from 'node:fs';
 import { compile } from './compile.js';
 import { toFile } from './files.js';
 import { installIfMissing } from './install.js';
-import { SEPARATE_PACKAGES } from './manifests.js';
 import { unlessCurrent } from './stamp.js';
 
 installIfMissing();
 if (!existsSync(toFile('examples/dist'))) console.log('Building. This takes about 20 seconds, and less from now on.');
 compile();
-const marks = SEPARATE_PACKAGES.map((name) => `${name}/dist/commonjs/package.json`);
-await unlessCurrent('separate-packages', [...marks, 'server/dist/zkserver'], () => import('./separate-packages.js'));
-await unlessCurrent('curator-ts', ['dist', 'console/dist/page'], () => import('./curator-ts.js'));
+await unlessCurrent(['dist', 'console/dist/page'], () => import('./curator-ts.js'));

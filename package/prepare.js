@@ -8,7 +8,7 @@ import { toFile } from './files.js';
 import { unlessCurrent } from './stamp.js';
 
 if (existsSync(toFile('node_modules/rolldown'))) {
-  await unlessCurrent('curator-ts', ['dist'], () => {
+  await unlessCurrent(['dist'], () => {
     // A mistake in the types must not keep anybody from installing a commit.
     compile('--noCheck', 'package');
     return import('./curator-ts.js');

@@ -5,7 +5,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { read, toFile, write } from './files.js';
-import { manifestOf, SEPARATE_PACKAGES } from './manifests.js';
+import { manifestOf } from './manifests.js';
 import { filesWithVersion } from './version.js';
 
 const cwd = toFile('');
@@ -43,11 +43,12 @@ run('bash', '.ci/run');
 run('bash', '.ci/full');
 if (hasChanges()) stop('Files have changed during the checks. Commit or remove the changes, and start again.');
 
-const tarballs = `tarballs/${version}`;
-mkdirSync(toFile(tarballs), { recursive: true });
-run('npm', 'pack', '--silent', '--pack-destination', tarballs, '.', ...SEPARATE_PACKAGES.map((name) => `./${name}`));
+mkdirSync(toFile('tarballs'), { recursive: true });
+run('npm', 'pack', '--silent', '--pack-destination', 'tarballs');
 run('git', 'tag', '--annotate', '--message', `curator-ts ${version}`, tag);
 run(process.execPath, 'test/released/keep.js', tag);
 commit(`keep ${version} for the tests across versions`);
-console.log(`${tag} is tagged, and its packages are in ${tarballs}. Nothing was pushed or published.`);
+console.log(
+  `${tag} is tagged, and its package is tarballs/curator-ts-${version}.tgz. Nothing was pushed or published.`,
+);
 console.log('Give its new programs their drivers next: see "A new release" in test/released/README.md.');

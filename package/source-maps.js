@@ -1,11 +1,11 @@
 /**
  * The published maps let a stack name the file and line of TypeScript under `--enable-source-maps`. Columns, names and
- * the sources themselves would double the packages, so the maps have none of them.
+ * the sources themselves would double the package, so the maps have none of them.
  */
 import { decode, encode } from '@jridgewell/sourcemap-codec';
 import { filesBelow, read, write } from './files.js';
 
-/** Rewrites each map below the folder. A second call changes nothing. */
+/** Rewrites each map below the folder. */
 export function keepOnlyLines(folder) {
   const maps = filesBelow(folder).filter((path) => path.endsWith('js.map'));
   for (const path of maps.map((each) => `${folder}/${each}`)) {

@@ -1,4 +1,4 @@
-/** Skips a step of the build if it has already run on the same sources. */
+/** Skips the build of `dist` if it has already run on the same sources. */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { read, toFile, write } from './files.js';
@@ -20,8 +20,8 @@ function hashOfSources() {
 }
 
 /** @param outputs what the step writes: it runs again if one is gone */
-export async function unlessCurrent(name, outputs, step) {
-  const stamp = `node_modules/.cache/build/${name}`;
+export async function unlessCurrent(outputs, step) {
+  const stamp = 'node_modules/.cache/build/curator-ts';
   const hash = hashOfSources();
   const isCurrent = existsSync(toFile(stamp)) && read(stamp) === hash;
   if (isCurrent && outputs.every((path) => existsSync(toFile(path)))) return;

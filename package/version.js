@@ -3,15 +3,13 @@
  * a test compares.
  */
 import { read } from './files.js';
-import { SEPARATE_PACKAGES } from './manifests.js';
 
-/** In a manifest or the lock file: the version of one of our packages, or a dependency on one. */
-const OF_OUR_PACKAGES = /(?<="(?:(?:curator|zookeeper-\w+)-ts",\s+"version|zookeeper-\w+-ts)": ")\d[^"]*/g;
+/** In the manifest or the lock file. */
+const OF_THE_PACKAGE = /(?<="curator-ts",\s+"version": ")\d[^"]*/g;
 
 const PLACES = [
-  ['package.json', OF_OUR_PACKAGES],
-  ['package-lock.json', OF_OUR_PACKAGES],
-  ...SEPARATE_PACKAGES.map((folder) => [`${folder}/package.json`, OF_OUR_PACKAGES]),
+  ['package.json', OF_THE_PACKAGE],
+  ['package-lock.json', OF_THE_PACKAGE],
   ['deploy/chart/Chart.yaml', /(?<=^(?:version|appVersion): ).*/gm],
   ['protocol/src/version.ts', /(?<= = ')[^']*/g],
 ];

@@ -110,25 +110,6 @@ it('with --omit=optional, only curator-ts/rx lacks rxjs', async ({ onTestFinishe
   await expect(load('curator-ts/rx')).rejects.toThrow('rxjs');
 });
 
-it('the four separate packages install together', async () => {
-  const cwd = await write(join(folder, 'separate'), { 'package.json': { private: true } });
-  const packages = ['protocol', 'client', 'recipes', 'server'];
-  const packed = await run(
-    'npm',
-    ['pack', '--silent', '--pack-destination', cwd, ...packages.map((name) => `./${name}`)],
-    { cwd: root },
-  );
-  const tarballs = packed
-    .trim()
-    .split('\n')
-    .map((name) => `./${name}`);
-  await run('npm', ['install', '--no-audit', '--no-fund', ...tarballs], { cwd });
-  await write(cwd, {
-    'main.mjs': packages.map((name) => `console.log(typeof await import('zookeeper-${name}-ts'));`).join('\n'),
-  });
-  expect(await run(process.execPath, ['main.mjs'], { cwd })).toBe('object\n'.repeat(4));
-});
-
 describe('in a clone', () => {
   it('the commands run after npm ci', async () => {
     expect(await run('npx', ['zkserver', '--version'], { cwd: root })).toMatch(/version \d+\.\d+\.\d+/);

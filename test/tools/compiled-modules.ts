@@ -20,7 +20,7 @@ const FOLDERS = [
 ];
 /** These load large libraries or the shell, or are no part of a package. */
 const RARELY_NEEDED =
-  /fixture|[\\/](cli|telemetry|sub-path)[\\/]|protocol.src.tls|tls.credentials|\b(rx|observables?|watch-leader|prom-client|opentelemetry)\.ts$/;
+  /fixture|[\\/](cli|telemetry)[\\/]|protocol.src.tls|tls.credentials|\b(rx|observables?|watch-leader|prom-client|opentelemetry)\.ts$/;
 /** Node loads a few large files much faster than hundreds of small ones. Lower packages come first. */
 const SHARED = ['protocol', 'client', 'recipes', 'server'].map((name, index) => ({
   name,

@@ -14,7 +14,7 @@ import { ErrorCode, OPEN_ACL, operations } from 'zookeeper-protocol-ts';
 import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';
 
-const command = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+const command = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
 
 /** How often two servers meet: a few times, unless somebody wants to know. */
 const MEETINGS = Number(process.env.MEETINGS ?? 5);

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
 import { ZooKeeperServer } from 'zookeeper-server-ts';
 
-const bin = fileURLToPath(new URL('../../../server/bin', import.meta.url));
+const bin = fileURLToPath(new URL('../../../dist', import.meta.url));
 const hasBash = process.platform !== 'win32' && existsSync('/bin/bash');
 if (!hasBash) console.warn('skipped, the file tools in scripts: /bin/bash is missing');
 

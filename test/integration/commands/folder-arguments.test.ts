@@ -27,7 +27,7 @@ async function prepare() {
   const run = (line: string, more = {}) =>
     new Promise<string>((resolve) => {
       const [name, ...words] = line.split(' ');
-      const command = fileURLToPath(new URL(`../../../server/bin/${name}.js`, import.meta.url));
+      const command = fileURLToPath(new URL(`../../../dist/${name}.js`, import.meta.url));
       const env = { PATH: process.env.PATH, ...more };
       execFile(process.execPath, [command, ...words], { cwd, env }, (error, output, errors) =>
         resolve(`${error?.code ?? 0} ${output}${errors}`),

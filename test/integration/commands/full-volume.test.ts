@@ -9,7 +9,7 @@ import { connect, ZooKeeper } from 'zookeeper-client-ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
 import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
 
-const ZKSERVER = [process.execPath, fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url))];
+const ZKSERVER = [process.execPath, fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url))];
 const MIB = 1024 * 1024;
 const VOLUME_BYTES = 32 * MIB;
 const VALUE = Buffer.alloc(200_000, 1);

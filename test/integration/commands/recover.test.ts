@@ -254,7 +254,7 @@ describe('zkserver recover', () => {
   it('reads a backup from the standard input, and goes above a floor that is ahead of the clock', async () => {
     const { first, backup } = await history('a single server');
     const floor = 0x6fff_ffff_0000_0005n;
-    const command = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+    const command = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
     const words = [command, 'recover', '--from', '-', '--token-floor', `${floor}`, first.zooCfg];
     const { status, stderr } = spawnSync(process.execPath, words, { input: readFileSync(backup), encoding: 'utf8' });
     expect([status, stderr]).toEqual([0, expect.stringContaining('the clock is behind')]);

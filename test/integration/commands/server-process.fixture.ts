@@ -12,7 +12,7 @@ import { ZooKeeper } from 'zookeeper-client-ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
 import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
 
-const COMMAND = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+const COMMAND = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
 const SAVED = /the memory is saved in (.*): \d+ znodes, up to zxid (0x\w+)\. .*/g;
 
 export class ServerProcess {

@@ -10,7 +10,7 @@ import { connect } from 'zookeeper-client-ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
 import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
 
-const ZKSERVER = [process.execPath, fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url))];
+const ZKSERVER = [process.execPath, fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url))];
 const GROUP = 2000;
 const asUser = (id: number): string[] => ['setpriv', `--reuid=${id}`, `--regid=${GROUP}`, '--clear-groups'];
 const run = ([command = '', ...words]: readonly string[]) => spawnSync(command, words, { encoding: 'utf8' });

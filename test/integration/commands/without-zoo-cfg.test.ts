@@ -14,7 +14,7 @@ import { ZooKeeperServer } from 'zookeeper-server-ts';
 import { freePorts } from '../../support/process/free-ports.fixture.ts';
 import { protection } from './protection.fixture.ts';
 
-const command = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+const command = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
 const host = '127.0.0.1';
 
 function newFolder(): string {

@@ -9,7 +9,7 @@ import { connect } from 'zookeeper-client-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { Terminal, whyNoTerminal } from './terminal.fixture.ts';
 
-const command = fileURLToPath(new URL('../../../client/bin/zkcli.js', import.meta.url));
+const command = fileURLToPath(new URL('../../../dist/zkcli.js', import.meta.url));
 
 const missing = whyNoTerminal();
 if (missing !== undefined) console.warn(`skipped, zkcli at a terminal: ${missing}`);

@@ -14,7 +14,7 @@ import { connect } from 'zookeeper-client-ts';
 import { OWN_VERSION } from 'zookeeper-protocol-ts/internal';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
-const command = fileURLToPath(new URL('../../../client/bin/zkcli.js', import.meta.url));
+const command = fileURLToPath(new URL('../../../dist/zkcli.js', import.meta.url));
 
 let server: TestingServer;
 const running = new Set<ChildProcessWithoutNullStreams>();

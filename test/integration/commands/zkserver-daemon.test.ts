@@ -13,7 +13,7 @@ import { ZooKeeperServer } from 'zookeeper-server-ts';
 import { freePort } from '../../support/process/free-ports.fixture.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';
 
-const command = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+const command = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
 
 let folder: string;
 /** Of all servers that a test has seen: none outlives it. */

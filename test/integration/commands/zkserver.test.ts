@@ -12,7 +12,7 @@ import { ErrorCode, OPEN_ACL, operations } from 'zookeeper-protocol-ts';
 import { freePort } from '../../support/process/free-ports.fixture.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';
 
-const command = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+const command = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
 
 /** How often the server is killed under load: a few times, unless somebody wants to know. */
 const KILLS = Number(process.env.KILLS ?? 3);

@@ -19,7 +19,7 @@ const HOME = `/var/lib/${USER}`;
  */
 export async function installPackage(folder: string): Promise<string> {
   fs.chmodSync(folder, 0o755);
-  const packed = await run(process.execPath, [join(root, 'test/tools/pack.js'), folder, '.'], { cwd: root });
+  const packed = await run(process.execPath, [join(root, 'test/tools/pack.js'), folder], { cwd: root });
   const tarball = String(/^\S+\.tgz$/m.exec(packed));
   const install = ['install', '--no-audit', '--no-fund', '--cache', join(folder, 'cache'), tarball];
   await run('npm', [...install, '--global', '--prefix', join(folder, 'local')], { cwd: folder });

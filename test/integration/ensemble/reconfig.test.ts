@@ -24,8 +24,8 @@ import {
   settingsWith,
 } from '../../support/ensemble/ensemble-processes.fixture.ts';
 
-const ZKCLI = fileURLToPath(new URL('../../../client/bin/zkcli.js', import.meta.url));
-const ZKSERVER = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+const ZKCLI = fileURLToPath(new URL('../../../dist/zkcli.js', import.meta.url));
+const ZKSERVER = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
 const PAGE = await readFile(new URL('../../../docs/operate/members.md', import.meta.url), 'utf8');
 
 /** The pieces of code in a procedure that match. */

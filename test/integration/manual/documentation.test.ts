@@ -1,5 +1,5 @@
 /**
- * The code in the documents compiles, against the packages as `npm run build` made them. A block whose first line names a file is a
+ * The code in the documents compiles, against what `npm run build` has made. A block whose first line names a file is a
  * whole program: the installation tests compile and run it.
  */
 
@@ -10,10 +10,9 @@ import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { fileOf } from '../../support/manual/blocks.fixture.ts';
 import { blocksOf, isMissing, withImports } from '../../support/manual/document-blocks.fixture.ts';
-import { pagesIn, USER_PAGES } from '../../support/manual/pages.fixture.ts';
+import { USER_PAGES } from '../../support/manual/pages.fixture.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const documents = [...USER_PAGES, ...pagesIn('client', 'recipes', 'server', 'protocol')];
 
 /** What readers bring along. */
 const assumed: Record<string, string> = {
@@ -26,7 +25,7 @@ it('every TypeScript block in a document compiles', async () => {
   const folder = await mkdtemp(join(root, 'node_modules/.cache/documents-'));
   try {
     let blocks = 0;
-    for (const document of documents) {
+    for (const document of USER_PAGES) {
       for (const { code, line } of blocksOf(await readFile(join(root, document), 'utf8'))) {
         if (fileOf(code) !== undefined) continue;
         const declarations = Object.entries(assumed)

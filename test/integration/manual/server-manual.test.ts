@@ -22,7 +22,7 @@ import { limit, stated } from '../../support/server/server-manual.fixture.ts';
 vi.mock(import('../../../server/src/node/name-lookup.ts'), { spy: true });
 vi.mock(import('../../../server/src/node/time/real-timers.ts'), { spy: true });
 
-const command = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+const command = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
 const host = '127.0.0.1';
 
 afterEach(() => {

@@ -1,4 +1,4 @@
-/** A program may use `curator-ts` beside the separate packages. Their error classes must be interchangeable. */
+/** Joining the files must not change the error classes that the sources declare. */
 import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import * as client from 'zookeeper-client-ts';

@@ -51,6 +51,31 @@ it.each([
   expect(lineThatFails(installed(file), installed('node_modules'))).toMatch(/new \w+Error\(/);
 });
 
+it.each([
+  ['this Node', []],
+  ['a Node that can only require CommonJS', ['--no-experimental-require-module']],
+])('with %s, the imported and the required package work together in one process', (_, flags) => {
+  const program = `import { createRequire } from 'node:module';
+    // At the same time: a package that is still being imported can be required.
+    const importing = import('curator-ts');
+    const required = createRequire(import.meta.url)('curator-ts');
+    const { CuratorFramework, connect, NoNodeError } = await importing;
+    const { TestingServer } = await import('curator-ts/testing');
+    const server = await TestingServer.start();
+    const client = await connect(server.connectString);
+    const latch = new required.LeaderLatch(client, '/master').start();
+    await latch.leadership();
+    const error = await client.getData('/nothing').catch((error) => error);
+    console.log(error instanceof NoNodeError, error instanceof required.NoNodeError, error instanceof required.BadVersionError);
+    console.log(client instanceof required.CuratorFramework, CuratorFramework === required.CuratorFramework);
+    await latch.close();
+    await client.close();
+    await server.close();`;
+  writeFileSync(installed('both.mjs'), program);
+  const { stdout, stderr } = spawnSync(process.execPath, [...flags, installed('both.mjs')], { encoding: 'utf8' });
+  expect(stdout + stderr).toBe('true true false\ntrue false\n');
+});
+
 describe.each(['--enable-source-maps', '--no-enable-source-maps'])('with %s', (flag) => {
   it.each(['installed.mjs', 'linked/linked.mjs'])(
     'simulate blames the line of the user in %s, and not ours',

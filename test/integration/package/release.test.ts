@@ -45,11 +45,8 @@ it('a release sets the version, runs both checks, packs, tags and keeps the tag'
     status: 0,
     stdout: expect.stringMatching(/^gate\nfull run\n/),
   });
-  expect(readdirSync(join(cwd, 'tarballs/90.0.0'))).toEqual(Array(5).fill(expect.stringMatching(/-90\.0\.0\.tgz$/)));
-  expect(JSON.parse(sh('git show v90.0.0:recipes/package.json').stdout)).toMatchObject({
-    version: '90.0.0',
-    dependencies: { 'zookeeper-client-ts': '90.0.0' },
-  });
+  expect(readdirSync(join(cwd, 'tarballs'))).toEqual(['curator-ts-90.0.0.tgz']);
+  expect(JSON.parse(sh('git show v90.0.0:package.json').stdout).version).toBe('90.0.0');
   expect(sh('git status --porcelain; git show HEAD:kept').stdout).toBe('v90.0.0');
   expect(sh('node package/release.js 90.0.0').stderr).toContain('The tag v90.0.0 exists');
 });

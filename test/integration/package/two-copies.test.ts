@@ -1,5 +1,5 @@
 /**
- * Two copies of every package in one process, as bundlers, test runners and mixed versions make them. What one copy has made works in the
+ * Two copies of every package in one process, as `import` beside `require`, bundlers and test runners make them. What one copy has made works in the
  * other: a client in its recipes, an error in its comparisons.
  */
 // @module-tag long

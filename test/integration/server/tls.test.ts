@@ -447,7 +447,7 @@ it('zkserver runs with only a secure port: it reports its status, survives SIGHU
   onTestFinished(async () => void (await server.end('SIGKILL')));
   const logged = () => expect.poll(() => readFileSync(output, 'utf8'), PATIENCE);
   await logged().toContain('serving on');
-  const command = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+  const command = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, [command, 'status', file]);
   expect(stdout).toContain('Client SSL: true.\nMode: standalone');
   const env = { ...process.env, CLIENT_JVMFLAGS: `-D${writeStores(folder, 'zookeeper.ssl', stranger)[0]}` };

@@ -11,7 +11,7 @@ import { ZooKeeperServer } from 'zookeeper-server-ts';
 import { whyNoApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
 
 const CLASS_PATH = '/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-nop.jar';
-const bin = (name: string): string => fileURLToPath(new URL(`../../../server/bin/${name}.js`, import.meta.url));
+const bin = (name: string): string => fileURLToPath(new URL(`../../../dist/${name}.js`, import.meta.url));
 
 const missing = whyNoApacheZooKeeper();
 if (missing !== undefined) console.warn(`skipped, the file tools beside the original's: ${missing}`);

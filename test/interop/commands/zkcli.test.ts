@@ -16,7 +16,7 @@ import { describe, expect, it } from 'vitest';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { freePort, startApacheZooKeeper, whyNoApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
 
-const ZKCLI = fileURLToPath(new URL('../../../client/bin/zkcli.js', import.meta.url));
+const ZKCLI = fileURLToPath(new URL('../../../dist/zkcli.js', import.meta.url));
 const SHELL_CLASS_PATH = '/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-nop.jar';
 
 const missing = whyNoApacheZooKeeper();

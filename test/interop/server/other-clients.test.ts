@@ -13,7 +13,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { whyNoApacheZooKeeper, whyNotWithout } from '../../support/apache/apache-zookeeper.ts';
 import { interopDir } from '../../support/apache/scripts.ts';
 
-const command = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+const command = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
 const SHELL_CLASS_PATH = '/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-nop.jar';
 
 const missing = whyNoApacheZooKeeper();

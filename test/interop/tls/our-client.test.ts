@@ -13,7 +13,7 @@ import { lacksJavaTls, WITH_NETTY } from './netty.fixture.ts';
 
 const SUBJECT = 'CN=alice,O=Acme\\, Inc.';
 const MODULE = 'org.apache.zookeeper.server.auth.DigestLoginModule required';
-const ZKCLI = fileURLToPath(new URL('../../../client/bin/zkcli.js', import.meta.url));
+const ZKCLI = fileURLToPath(new URL('../../../dist/zkcli.js', import.meta.url));
 
 describe.skipIf(lacksJavaTls)('with a secured Apache ZooKeeper', () => {
   const authority = new CertificateAuthority();

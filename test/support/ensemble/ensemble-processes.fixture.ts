@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { freePorts } from '../process/free-ports.fixture.ts';
 import { GuardedProcess } from '../process/guarded-process.fixture.ts';
 
-const command = fileURLToPath(new URL('../../../server/bin/zkserver.js', import.meta.url));
+const command = fileURLToPath(new URL('../../../dist/zkserver.js', import.meta.url));
 
 /** How a server is run from its zoo.cfg. */
 export type Runner = (zooCfg: string) => readonly string[];

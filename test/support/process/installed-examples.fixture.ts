@@ -25,7 +25,7 @@ export function installExamples(others: readonly string[] = []): (file: string) 
     const manifest = JSON.parse(await readFile(join(root, 'package.json'), 'utf8'));
     const installed = join(folder, 'node_modules/curator-ts');
     await mkdir(installed, { recursive: true });
-    const { stdout } = await run(process.execPath, [join(root, 'test/tools/pack.js'), folder, '.']);
+    const { stdout } = await run(process.execPath, [join(root, 'test/tools/pack.js'), folder]);
     // GNU tar would take a drive's letter for a host.
     await run('tar', ['-xzf', `../../${basename(stdout.trim())}`, '--strip-components=1'], { cwd: installed });
     for (const name of [...Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies }), ...others]) {

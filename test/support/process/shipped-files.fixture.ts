@@ -1,4 +1,4 @@
-/** What holds for each of our packages after `npm pack`. */
+/** What holds for the package after `npm pack`. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -28,14 +28,14 @@ export function expectOnlyWhatRuns(folder: string): void {
 }
 
 /**
- * Runs a program that fails inside one of our packages.
+ * Runs a program that fails inside the package.
  * @param modules the `node_modules` that has the package
  * @returns the line of this repository that the stack names first
  */
 export function lineThatFails(program: string, modules: string): string | undefined {
   const { stderr } = spawnSync(process.execPath, ['--enable-source-maps', program], { encoding: 'utf8' });
   const [, source = '', line] = /^ +at .*\((.*\.ts):(\d+):\d+\)$/m.exec(stderr) ?? expect.unreachable(stderr);
-  const file = join(root, relative(modules, source).replace(/^curator-ts.|^zookeeper-(\w+)-ts/, '$1'));
+  const file = join(root, relative(modules, source).replace(/^curator-ts./, ''));
   expect(existsSync(file), source).toBe(true);
   return readFileSync(file, 'utf8').split('\n')[Number(line) - 1];
 }

@@ -14,76 +14,55 @@ import { pagesIn, USER_PAGES } from '../../support/manual/pages.fixture.ts';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const entryPoints = PARTS.flatMap(entryPointsOf);
 
-/** Packages, what else they may import, and where their commands start. */
+/** The workspaces, and what else they may import. */
 const packages = {
-  protocol: {
-    imports: [],
-    commands: [],
-  },
-  client: {
-    imports: [
-      'zookeeper-protocol-ts',
-      'zookeeper-protocol-ts/folder/internal',
-      'zookeeper-protocol-ts/internal',
-      'zookeeper-protocol-ts/tls',
-      'rxjs',
-      'retry',
-      'debug/src/common.js',
-    ],
-    commands: ['cli/main.ts'],
-  },
-  recipes: {
-    imports: [
-      'zookeeper-client-ts',
-      'zookeeper-client-ts/internal',
-      'zookeeper-client-ts/rx',
-      'rxjs',
-      'croner',
-      'prom-client',
-      '@opentelemetry/api',
-    ],
-    commands: [],
-  },
-  server: {
-    imports: [
-      'zookeeper-protocol-ts',
-      'zookeeper-protocol-ts/folder/internal',
-      'zookeeper-protocol-ts/internal',
-      'zookeeper-protocol-ts/tls',
-    ],
-    commands: ['node/file-tools/txnlog-tool.ts', 'node/file-tools/snapshot-tool.ts'],
-  },
-  console: {
-    imports: [
-      'zookeeper-client-ts',
-      'zookeeper-client-ts/internal',
-      'zookeeper-client-ts/tools',
-      'zookeeper-client-ts/zkcli/internal',
-      'zookeeper-recipes-ts',
-    ],
-    commands: ['index.ts'],
-  },
-  simulator: {
-    imports: [
-      'zookeeper-protocol-ts',
-      'zookeeper-client-ts',
-      'zookeeper-client-ts/internal',
-      'zookeeper-recipes-ts',
-      'zookeeper-server-ts',
-      'zookeeper-server-ts/internal',
-    ],
-    commands: ['index.ts'],
-  },
-  nestjs: {
-    imports: [
-      'zookeeper-client-ts',
-      'zookeeper-client-ts/internal',
-      'zookeeper-recipes-ts',
-      '@nestjs/common',
-      '@nestjs/core',
-    ],
-    commands: ['index.ts'],
-  },
+  protocol: [],
+  client: [
+    'zookeeper-protocol-ts',
+    'zookeeper-protocol-ts/folder/internal',
+    'zookeeper-protocol-ts/internal',
+    'zookeeper-protocol-ts/tls',
+    'rxjs',
+    'retry',
+    'debug/src/common.js',
+  ],
+  recipes: [
+    'zookeeper-client-ts',
+    'zookeeper-client-ts/internal',
+    'zookeeper-client-ts/rx',
+    'rxjs',
+    'croner',
+    'prom-client',
+    '@opentelemetry/api',
+  ],
+  server: [
+    'zookeeper-protocol-ts',
+    'zookeeper-protocol-ts/folder/internal',
+    'zookeeper-protocol-ts/internal',
+    'zookeeper-protocol-ts/tls',
+  ],
+  console: [
+    'zookeeper-client-ts',
+    'zookeeper-client-ts/internal',
+    'zookeeper-client-ts/tools',
+    'zookeeper-client-ts/zkcli/internal',
+    'zookeeper-recipes-ts',
+  ],
+  simulator: [
+    'zookeeper-protocol-ts',
+    'zookeeper-client-ts',
+    'zookeeper-client-ts/internal',
+    'zookeeper-recipes-ts',
+    'zookeeper-server-ts',
+    'zookeeper-server-ts/internal',
+  ],
+  nestjs: [
+    'zookeeper-client-ts',
+    'zookeeper-client-ts/internal',
+    'zookeeper-recipes-ts',
+    '@nestjs/common',
+    '@nestjs/core',
+  ],
 } as const;
 type PackageName = keyof typeof packages;
 
@@ -153,7 +132,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'value znode',
     'barrier discovery jobs model queue shards',
     'rx schedule',
-    'index opentelemetry prom-client sub-path',
+    'index opentelemetry prom-client',
   ],
   server: [
     'byte-range ensemble fifo invariant ports',
@@ -171,7 +150,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'server-options',
     'server',
     'node',
-    'index internal testing zkserver',
+    'file-tools index internal testing zkserver',
   ],
   console: [
     'api refusal wording',
@@ -331,7 +310,7 @@ describe('the sources', () => {
     const wrong = sources.flatMap((source) =>
       source.imports
         .filter((target) => !target.startsWith('.') && !target.startsWith('node:'))
-        .filter((target) => !(packages[source.package].imports as readonly string[]).includes(target))
+        .filter((target) => !(packages[source.package] as readonly string[]).includes(target))
         .map((target) => `${source.path} imports ${target}`),
     );
     expect(wrong).toEqual([]);
@@ -403,7 +382,7 @@ describe('the sources', () => {
     expect(cyclesIn(imports.map((files) => files.map(folderOf)))).toEqual([]);
   });
 
-  it('are all reachable from an entry point or a command', () => {
+  it('are all reachable from an entry point', () => {
     const reached = new Set<string>();
     const reach = (path: string): void => {
       const source = byPath.get(path);
@@ -412,8 +391,6 @@ describe('the sources', () => {
       for (const target of source.imports) if (target.startsWith('.')) reach(resolved(source, target));
     };
     for (const { source } of entryPoints) reach(source);
-    for (const [name, { commands }] of Object.entries(packages))
-      for (const file of commands) reach(`${name}/src/${file}`);
     expect(sources.map((source) => source.path).filter((path) => !reached.has(path))).toEqual([]);
   });
 
@@ -449,11 +426,7 @@ describe('the sources', () => {
 });
 
 it(`the manual has no table cell of more than ${TABLE_CELL_CHARACTERS_MAX} characters`, () => {
-  const pages = [
-    ...USER_PAGES,
-    'CONTRIBUTING.md',
-    ...pagesIn('docs/internals', 'docs/internals/decisions', ...Object.keys(packages)),
-  ];
+  const pages = [...USER_PAGES, 'CONTRIBUTING.md', ...pagesIn('docs/internals', 'docs/internals/decisions')];
   const tooLong = pages.flatMap((page) =>
     (readFileSync(join(root, page), 'utf8').match(/^ *\|.*/gm) ?? [])
       .flatMap((row) => row.split(/(?<!\\)\|/))

@@ -1,0 +1,3 @@
+import { runTool, snapshotTool } from 'zookeeper-server-ts/file-tools';
+
+process.exitCode = await runTool(snapshotTool);

@@ -1,1 +1,0 @@
-export { DistributedAtomicInteger } from '../value/atomic-integer.ts';

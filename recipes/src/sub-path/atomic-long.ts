@@ -1,1 +1,0 @@
-export { DistributedAtomicLong } from '../value/atomic-long.ts';

@@ -1,1 +1,0 @@
-export { type Arithmetic, DistributedAtomicNumber } from '../value/atomic-number.ts';

@@ -1,1 +1,0 @@
-export { type AtomicValueOptions, DistributedAtomicValue } from '../value/atomic-value.ts';

@@ -1,1 +1,0 @@
-export { DistributedBarrier } from '../barrier/barrier.ts';

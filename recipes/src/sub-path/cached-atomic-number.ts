@@ -1,1 +1,0 @@
-export { CachedAtomicInteger, CachedAtomicLong } from '../value/cached-atomic-number.ts';

@@ -1,6 +1,0 @@
-export {
-  type ChildData,
-  CuratorCache,
-  type CuratorCacheEvents,
-  type CuratorCacheOptions,
-} from '../cache/curator-cache.ts';

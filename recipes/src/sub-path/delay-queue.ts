@@ -1,1 +1,0 @@
-export { DistributedDelayQueue } from '../queue/delay-queue.ts';

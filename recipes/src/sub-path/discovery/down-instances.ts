@@ -1,5 +1,0 @@
-export {
-  type DownInstancePolicy,
-  /** @deprecated Not meant for programs. */
-  DownInstances,
-} from '../../discovery/down-instances.ts';

@@ -1,4 +1,0 @@
-export {
-  JsonInstanceSerializer,
-  type JsonInstanceSerializerOptions,
-} from '../../discovery/json-instance-serializer.ts';

@@ -1,6 +1,0 @@
-export {
-  type ProviderStrategy,
-  RandomStrategy,
-  RoundRobinStrategy,
-  StickyStrategy,
-} from '../../discovery/provider-strategy.ts';

@@ -1,5 +1,0 @@
-export {
-  type DiscoveryPathConstructor,
-  ServiceDiscovery,
-  type ServiceDiscoveryOptions,
-} from '../../discovery/service-discovery.ts';

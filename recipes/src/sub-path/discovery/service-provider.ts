@@ -1,5 +1,0 @@
-export {
-  type GetInstanceOptions,
-  ServiceProvider,
-  type ServiceProviderOptions,
-} from '../../discovery/service-provider.ts';

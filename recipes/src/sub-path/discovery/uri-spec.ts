@@ -1,1 +1,0 @@
-export { UriSpec, type UriSpecPart, type UriVariables } from '../../discovery/uri-spec.ts';

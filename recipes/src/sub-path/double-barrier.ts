@@ -1,1 +1,0 @@
-export { DistributedDoubleBarrier } from '../barrier/double-barrier.ts';

@@ -1,6 +1,0 @@
-export {
-  GroupMember,
-  type GroupMemberEvents,
-  type GroupMemberOptions,
-  type GroupMembers,
-} from '../znode/group-member.ts';

@@ -1,1 +1,0 @@
-export { DistributedIdQueue, type IdQueueOptions } from '../queue/id-queue.ts';

@@ -1,5 +1,0 @@
-export {
-  LeaderSelector,
-  type LeaderSelectorListener,
-  type LeaderSelectorOptions,
-} from '../election/leader-selector.ts';

@@ -1,1 +1,0 @@
-export { InterProcessMultiLock, type MultiLockOptions } from '../lock/multi-lock.ts';

@@ -1,1 +1,0 @@
-export { InterProcessMutex, type MutexOptions } from '../lock/mutex.ts';

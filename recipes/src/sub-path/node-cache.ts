@@ -1,1 +1,0 @@
-export { NodeCache, type NodeCacheEvents, type NodeCacheOptions } from '../cache/node-cache.ts';

@@ -1,1 +1,0 @@
-export { oncePerPeriod } from '../schedule/once-per-period.ts';

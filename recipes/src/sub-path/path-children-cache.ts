@@ -1,5 +1,0 @@
-export {
-  PathChildrenCache,
-  type PathChildrenCacheEvents,
-  type PathChildrenCacheOptions,
-} from '../cache/path-children-cache.ts';

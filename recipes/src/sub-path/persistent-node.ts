@@ -1,1 +1,0 @@
-export { PersistentNode, type PersistentNodeEvents, type PersistentNodeOptions } from '../znode/persistent-node.ts';

@@ -1,1 +1,0 @@
-export { PersistentTtlNode, type PersistentTtlNodeOptions } from '../znode/persistent-ttl-node.ts';

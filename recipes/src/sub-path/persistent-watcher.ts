@@ -1,5 +1,0 @@
-export {
-  PersistentWatcher,
-  type PersistentWatcherEvents,
-  type PersistentWatcherOptions,
-} from '../cache/persistent-watcher.ts';

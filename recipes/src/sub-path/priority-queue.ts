@@ -1,1 +1,0 @@
-export { DistributedPriorityQueue, type PriorityQueueOptions } from '../queue/priority-queue.ts';

@@ -1,7 +1,0 @@
-export {
-  type CallbackConsumer,
-  /** @deprecated Not meant for programs. */
-  MessageLoop,
-  /** @deprecated Not meant for programs. */
-  type MessageLoopOptions,
-} from '../queue/consumer/error-modes.ts';

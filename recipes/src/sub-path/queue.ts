@@ -1,1 +1,0 @@
-export { DistributedQueue } from '../queue/queue.ts';

@@ -1,1 +1,0 @@
-export { InterProcessReadWriteLock, LockUpgradeError } from '../lock/read-write-lock.ts';

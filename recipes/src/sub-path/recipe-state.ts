@@ -1,1 +1,0 @@
-export { type RecipeState, RecipeStateError } from '../lifecycle/recipe-state.ts';

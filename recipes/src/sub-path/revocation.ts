@@ -1,5 +1,0 @@
-export {
-  attemptRevoke,
-  /** @deprecated Not meant for programs. */
-  isRevocation,
-} from '../lock/revocation.ts';

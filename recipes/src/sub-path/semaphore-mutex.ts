@@ -1,1 +1,0 @@
-export { InterProcessSemaphoreMutex } from '../lock/semaphore-mutex.ts';

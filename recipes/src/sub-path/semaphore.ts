@@ -1,1 +1,0 @@
-export { InterProcessSemaphoreV2, type SemaphoreOptions, type SharedCountReader } from '../lock/semaphore.ts';

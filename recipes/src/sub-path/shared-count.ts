@@ -1,1 +1,0 @@
-export { SharedCount, type SharedCountEvents } from '../value/shared-count.ts';

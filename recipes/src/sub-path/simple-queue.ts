@@ -1,1 +1,0 @@
-export { SimpleDistributedQueue } from '../queue/simple-queue.ts';

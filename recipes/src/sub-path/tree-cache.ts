@@ -1,6 +1,0 @@
-export {
-  TreeCache,
-  type TreeCacheEvents,
-  type TreeCacheOptions,
-  type TreeCacheSelector,
-} from '../cache/tree-cache.ts';
