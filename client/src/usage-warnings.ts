@@ -37,29 +37,6 @@ export function warnOfMistake(mistake: string | Error, above: AnyFunction = warn
   process.emitWarning(warning);
 }
 
-/** Warnings that Node has not printed yet. */
-const unprinted: Error[] = [];
-
-function printAtExit(): void {
-  for (const warning of unprinted.splice(0)) process.emit('warning', warning);
-}
-
-/**
- * For a mistake that is about to cause an error, such as the call of a missing method. Node prints warnings in the next
- * tick, which never comes if that error ends the process.
- */
-export function warnBeforeCrash(mistake: string, above: AnyFunction): void {
-  if (warned.has(mistake)) return;
-  const warning = toWarning(mistake, above);
-  warnOfMistake(warning);
-  if (unprinted.push(warning) > 1) return;
-  process.once('exit', printAtExit);
-  process.nextTick(() => {
-    unprinted.length = 0;
-    process.off('exit', printAtExit);
-  });
-}
-
 /** The names of the options of a call. */
 export interface OptionNames extends ReadonlySet<string> {
   /** The names of the boolean options. */

@@ -15,8 +15,6 @@ const CONCURRENCY = `call queue.configure({ concurrency }), ${ALL_LIMITS}`;
 const METRICS = "call collectMetrics() of 'curator-ts/prom-client' or 'curator-ts/opentelemetry'";
 const TRACES = "call collectSpans() of 'curator-ts/opentelemetry', and wrap the serializer in withTrace()";
 const JOIN = "pass { id, ifKnown: 'join' } to add(), or ifKnown: 'replace' to keep the latest data";
-const REPLACE = "call queue.add(data, { id, ifKnown: 'replace' }) with the new data and options";
-const READY = 'a queue needs no start: its calls wait for the connection';
 const PER_JOB = 'pass it to work(), or to each add()';
 
 const KEEPING = {
@@ -151,98 +149,3 @@ export const STATE_HABITS: ReadonlyMap<string, string> = new Map([
   ['paused', 'waiting'],
   ['prioritized', 'waiting'],
 ]);
-
-export const QUEUE_MEMBERS = habits({
-  removeAllListeners: 'call queue.off(name, listener) for each',
-  'process getNextJob': 'call queue.work(handler), or loop over queue.consume()',
-  waitUntilReady: READY,
-  disconnect: 'call queue.close(), and then client.close()',
-  'getJobCounts getJobCountByTypes count getCompletedCount getFailedCount getDelayedCount getActiveCount':
-    'call queue.counts(), which has waiting, delayed, running, failed and done',
-  'getWaitingCount getPrioritizedCount getCountsPerPriority': 'call queue.counts(): waiting counts all priorities',
-  'getWaiting getPrioritized': "call queue.getJobs('waiting', { offset, limit })",
-  getActive: "call queue.getJobs('running', { offset, limit })",
-  getDelayed: "call queue.getJobs('delayed', { offset, limit })",
-  getCompleted: "call queue.getJobs('done', { offset, limit })",
-  getFailed: "call queue.getJobs('failed', { offset, limit })",
-  getRanges: 'call queue.getJobs(state, { offset, limit })',
-  getJobState: 'call queue.getJob(id), and read its state',
-  clean: "call queue.removeAll('done', { olderThanMs }), or the same for another state",
-  'drain empty': "call queue.removeAll('waiting'), and queue.removeAll('delayed')",
-  defaultJobOptions: 'pass attempts and retryPauseMs to work()',
-  obliterate: 'call queue.destroy()',
-  retryJobs: "call queue.retryAll('failed')",
-  promoteJobs: "call queue.promote(id) for each job of queue.getJobs('delayed')",
-  'cancelJob cancelAllJobs': 'call queue.cancel(id)',
-  upsertJobScheduler: REPEAT,
-  'removeJobScheduler removeRepeatable removeRepeatableByKey': 'call queue.removeSchedule(name)',
-  'getJobScheduler getJobSchedulers getJobSchedulersCount getRepeatableJobs': 'call queue.getSchedules()',
-  setGlobalConcurrency: CONCURRENCY,
-  setGlobalRateLimit: RATE,
-  'removeGlobalConcurrency removeGlobalRateLimit': 'call queue.configure(limits) without that limit',
-  'getGlobalConcurrency getGlobalRateLimit getRateLimitTtl isMaxed': 'queue.getLimits() gives the limits',
-  'rateLimit removeRateLimitKey': 'call queue.pause() and queue.resume(), or throw job.snooze(ms) for one job',
-  'getDeduplicationJobId getDebounceJobId removeDeduplicationKey removeDebounceKey': JOIN,
-  updateJobProgress: 'call job.progress(value) in the handler',
-  'addJobLog getJobLogs': NO_LOGS,
-  getWorkersCount: 'count what queue.getWorkers() gives',
-  'getMetrics exportPrometheusMetrics recordJobCountsMetric': METRICS,
-  'getWaitingChildren getWaitingChildrenCount getDependencies': NO_FLOWS,
-  'trimEvents removeOrphanedJobs': 'workers clean and repair the queue, so leave it out',
-});
-
-/** Of the function that `work` returns. */
-export const WORKER_MEMBERS = habits({
-  'on once off addListener removeListener removeAllListeners':
-    'the queue has the events: call queue.on(name, listener)',
-  disconnect: 'call close()',
-  'run waitUntilReady isRunning': 'a worker runs from the call of work() until close()',
-  'pause resume isPaused': 'call it on the queue, for all workers; or stop this one, and call work() again',
-  'cancelJob cancelAllJobs': 'call queue.cancel(id)',
-  rateLimit: 'throw job.snooze(ms), or call queue.pause()',
-  getNextJob: 'loop over queue.consume()',
-  concurrency: `pass it to work(), or ${CONCURRENCY}`,
-});
-
-const stored = (field: string): string => `call queue.getJob(job.id), and read its ${field}`;
-
-const ANY_JOB = {
-  name: NO_NAMES,
-  'opts delay priority': stored('priority or dueAt; it has no other options'),
-  queueName: 'read queue.path',
-  'getState isCompleted isFailed isDelayed isActive isWaiting': stored('state'),
-  timestamp: stored('addedAt'),
-  processedOn: stored('startedAt'),
-  finishedOn: stored('finishedAt'),
-  'failedReason stacktrace': stored('error'),
-  stalledCounter: stored('crashes'),
-  'waitUntilFinished finished returnvalue': 'await queue.result(job.id), or result() of what add() resolves to',
-  remove: 'call queue.remove(job.id), or queue.cancel(job.id) if it runs',
-  retry: 'call queue.retry(job.id)',
-  promote: 'call queue.promote(job.id)',
-  'log clearLogs': NO_LOGS,
-  updateProgress: 'call job.progress(value) in the handler',
-  'getChildrenValues getDependencies getDependenciesCount moveToWaitingChildren isWaitingChildren': NO_FLOWS,
-  'getIgnoredChildrenFailures getFailedChildrenValues removeChildDependency removeUnprocessedChildren': NO_FLOWS,
-};
-
-export const ADDED_JOB_MEMBERS = habits({
-  ...ANY_JOB,
-  'updateData changeDelay changePriority': REPLACE,
-  data: stored('data'),
-  'attemptsMade attemptsStarted': stored('attempts'),
-});
-
-export const RUNNING_JOB_MEMBERS = habits({
-  ...ANY_JOB,
-  attemptsMade: 'read job.attempt, which counts from 1 and not from 0',
-  attemptsStarted: 'read job.attempt',
-  updateData: 'await job.update(data)',
-  changePriority: 'a running job keeps its priority: pass another to job.followUp(queue, data, { priority })',
-  'moveToDelayed moveToWait changeDelay': 'throw job.snooze(ms), which takes a pause and not a time',
-  moveToCompleted: 'return the result; in a loop over consume(), call job.complete(result)',
-  moveToFailed: 'throw the error; in a loop over consume(), call job.fail(error)',
-  discard: 'throw an UnrecoverableError',
-  extendLock: NO_RENEWAL,
-  repeatJobKey: 'read job.schedule',
-});

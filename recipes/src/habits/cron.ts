@@ -46,23 +46,3 @@ export const SCHEDULE_HABITS = habits(
   },
   SCHEDULE_USAGE,
 );
-
-const status = (field: string): string => `call readSchedule(client, path), and read its ${field}`;
-
-export const SCHEDULE_MEMBERS = habits({
-  'stop destroy': 'call close() to stop this instance, or pause() to stop all',
-  start: 'a schedule starts by itself: resume() ends a pause(), and after close() call schedule() again',
-  'execute now fireOnTick': 'call runNow()',
-  'getNextRun getNextRuns nextDate nextDates msToNext': status('nextRun'),
-  'lastRun lastDate lastExecution': status('lastRun'),
-  'getStatus isBusy isActive isCallbackRunning running': status('running, isPaused and leader'),
-  'getPattern cronTime': status('cron'),
-  'setTime addCallback': 'call close(), and then schedule() with the new options and work',
-  'on once off': "listen for the client's event error; readSchedule() lists the last runs",
-  'ref unref': 'the client keeps the process alive: call client.close()',
-});
-
-/** node-cron passes its work a context, where we pass the leadership. */
-export const LEADERSHIP_MEMBERS = habits({
-  'date dateLocalIso triggeredAt': "the time of a tick is the second argument of a schedule's work",
-});

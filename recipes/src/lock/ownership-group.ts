@@ -6,8 +6,6 @@
  */
 import { outsideLocks, shareClasses } from 'zookeeper-client-ts/internal';
 import type { CallLimit, LimitedCalls } from '../call/limited-call.ts';
-import { addAnswers } from '../habits/missing-members.ts';
-import { HANDLE_MEMBERS } from '../habits/redlock.ts';
 import { askFirst, type OwnershipLostError, toEndError } from '../ownership/ownership.ts';
 import type { Held } from './lock.ts';
 
@@ -67,7 +65,6 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
 }
 
 shareClasses({ OwnershipGroup });
-addAnswers(OwnershipGroup, 'an OwnershipGroup', HANDLE_MEMBERS);
 
 /** Releases all, the last one first; rejects with the first failure when all have been tried. */
 export async function releaseAll(parts: readonly Held[]): Promise<void> {

@@ -2,8 +2,6 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
-import { SCHEDULE_MEMBERS } from '../habits/cron.ts';
-import { withAnswers } from '../habits/missing-members.ts';
 import { takeTurn } from '../waiting/take-turn.ts';
 import { pause, requestRun, resume } from './controls.ts';
 import { createEmpty, statePathOf } from './schedule-znodes.ts';
@@ -54,11 +52,10 @@ export function controlSchedule(
 export function toHandle(client: CuratorFramework, path: string, stop: ScheduleHandle['close']): ScheduleHandle {
   // A call may come before the first leader has created the state.
   const control = toControl(client, path, { createsState: true });
-  const handle = Object.assign((options?: CallLimit) => stop(options), control, {
+  return Object.assign((options?: CallLimit) => stop(options), control, {
     close: stop,
     [Symbol.asyncDispose]: () => stop(),
   });
-  return withAnswers(handle, 'a schedule', SCHEDULE_MEMBERS);
 }
 
 function toControl(client: CuratorFramework, path: string, { createsState }: { createsState: boolean }): Control {

@@ -58,22 +58,13 @@ describe('the ticks of a cron expression', () => {
   });
 
   it.each([
-    ['0 9 * * Monday-Friday', '0 9 * * MON-FRI'],
-    ['0 9 * January,September Sunday', '0 9 * JAN,SEP SUN'],
-    ['0 22-2 * * *', '0 22-23,0-2 * * *'],
-    ['0 23-0 * * *', '0 23,0 * * *'],
-    ['0 21-3/2 * * *', '0 21,23,1,3 * * *'],
-    ['50-10 0 9 28-3 nov-feb *', '50-59,0-10 0 9 28-31,1-3 11-12,1-2 *'],
-    ['0 9 * * friday-mon', '0 9 * * 5-6,0-1'],
-    ['@secondly', '* * * * * *'],
-    ['@minutely', '* * * * *'],
-    ['@weekdays', '0 0 * * MON-FRI'],
-    ['@weekends', '0 0 * * SAT,SUN'],
-  ])('are refused for %s of node-cron or cron, with our spelling', (cron, ours) => {
-    expect(() => ticksOf({ cron })).toThrow(`: write '${ours}'`);
-  });
-
-  it.each([
+    ['0 9 * * Monday-Friday', 'Names have three letters'],
+    ['0 9 * January,September Sunday', 'Names have three letters'],
+    ['0 22-2 * * *', 'a range rises'],
+    ['0 21-3/2 * * *', 'a range rises'],
+    ['0 9 * * fri-mon', 'a range rises'],
+    ['@minutely', 'write minute, hour, day, month and weekday'],
+    ['@weekdays', 'write minute, hour, day, month and weekday'],
     ['*/90 * * * *', 'pass everyMs'],
     ['0 9 L-3 * *', 'check the tick in the work'],
     [new Date(0), 'add a job with delayMs'],

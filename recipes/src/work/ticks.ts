@@ -6,7 +6,6 @@ import { CronDate, CronPattern } from 'croner';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { nameOfKind } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../call/recipe-arguments.ts';
-import { respell } from '../habits/cron-spelling.ts';
 import { kindOf } from '../json/read-back.ts';
 import { TimeZone } from './time-zone.ts';
 
@@ -72,7 +71,8 @@ function toPattern(cron: string): CronPattern {
     throw new InvalidArgumentError('cron', 'a schedule repeats: for one run at a date, add a job with delayMs');
   if (typeof cron !== 'string') throw new InvalidArgumentError('cron', `${nameOfKind(cron)} is no text: ${FORMAT}`);
   try {
-    return parse(cron);
+    // `sloppyRanges` admits a step from a number, such as `5/15`.
+    return new CronPattern(cron, undefined, { mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard', sloppyRanges: true });
   } catch (cause) {
     const reason = (cause as Error).message.replace(/^CronPattern: |\.$/g, '');
     const problem = `${JSON.stringify(cron)} is invalid (${reason}): ${remedyFor(cron)}`;
@@ -80,19 +80,9 @@ function toPattern(cron: string): CronPattern {
   }
 }
 
-/** `sloppyRanges` admits a step from a number, such as `5/15`. */
-const parse = (cron: string): CronPattern =>
-  new CronPattern(cron, undefined, { mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard', sloppyRanges: true });
-
 function remedyFor(cron: string): string {
-  const respelled = respell(cron);
-  try {
-    parse(respelled);
-    return `write '${respelled}'`;
-  } catch {
-    // The caller reports what is wrong with the expression as it was given.
-    if (/\bL-\d/i.test(cron))
-      return "no day counts from a month's end but L: name the days, and check the tick in the work";
-    return /\/[1-9]\d/.test(cron) ? `${FORMAT}. A step stays within its field: pass everyMs for a longer one` : FORMAT;
-  }
+  if (/\bL-\d/i.test(cron))
+    return "no day counts from a month's end but L: name the days, and check the tick in the work";
+  if (/\/[1-9]\d/.test(cron)) return `${FORMAT}. A step stays within its field: pass everyMs for a longer one`;
+  return `${FORMAT}. Names have three letters, and a range rises: for 22-2, write 22-23,0-2`;
 }

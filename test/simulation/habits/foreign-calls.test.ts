@@ -1,6 +1,4 @@
 /** The calls of BullMQ, redlock and node-cron, as a program in JavaScript makes them. It walks the tables of `habits/`. */
-import { deepStrictEqual } from 'node:assert';
-import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import * as recipes from 'zookeeper-recipes-ts';
 import * as bullmq from '../../../recipes/src/habits/bullmq.ts';
@@ -34,13 +32,6 @@ async function perform(program) {
 async function inHandler(queue, handler) {
   queue.work((job) => void (job.data === 0 && handler(job)), { attempts: 1 });
   await (await queue.add(0)).result();
-}
-
-async function untilTick(client) {
-  let handle: recipes.ScheduleHandle;
-  const leadership = await new Promise((resolve) => (handle = schedule(client, '/b', { everyMs: 100 }, resolve)));
-  await handle();
-  return { handle, leadership };
 }
 
 /** Each table of options, with the calls that consult it. */
@@ -80,28 +71,12 @@ const CALLS = {
   ],
 };
 
-/** Each table of members, with the calls that show their objects to `look`. */
-const OBJECTS = {
-  QUEUE_MEMBERS: [({ queue }, look) => look(queue)],
-  WORKER_MEMBERS: [({ queue }, look) => look(queue.work(idle))],
-  ADDED_JOB_MEMBERS: [async ({ queue }, look) => look(await queue.add(1))],
-  RUNNING_JOB_MEMBERS: [({ queue }, look) => inHandler(queue, look)],
-  SCHEDULE_MEMBERS: [async ({ client }, look) => look((await untilTick(client)).handle)],
-  LEADERSHIP_MEMBERS: [async ({ client }, look) => look((await untilTick(client)).leadership)],
-  MANAGER_MEMBERS: [({ locks }, look) => look(locks)],
-  GRANTED_LOCK_MEMBERS: [({ locks }, look) => locks.request('a', look)],
-  HANDLE_MEMBERS: [
-    ({ mutex }, look) => mutex.using(look),
-    ({ client }, look) => new InterProcessMultiLock(client, ['/b']).using(look),
-  ],
-};
-
 const rowsOf = (callsByTable) =>
   Object.entries(callsByTable).flatMap(([table, calls]) => calls.map((call, index) => [table, index, call]));
 
 describe('the tables', () => {
   it('each have a call here', () => {
-    expect(Object.keys({ ...CALLS, ...OBJECTS }).sort()).toEqual(Object.keys(TABLES).sort());
+    expect(Object.keys(CALLS).sort()).toEqual(Object.keys(TABLES).sort());
   });
 
   it('advise only calls and options that the published types have', () => {
@@ -109,7 +84,7 @@ describe('the tables', () => {
     const known = namesIn(exported);
     const texts = Object.values(TABLES).flatMap(({ advice, usage = '' }) => [usage, ...advice.values()]);
     const named = new Set(texts.join(' ').match(/\b[a-z]+[A-Z]\w*|\w+(?=\()|(?<=\w\.)\w+/g));
-    expect(named.size).toBeGreaterThan(50);
+    expect(named.size).toBeGreaterThan(30);
     expect([...named].filter((name) => !known.has(name))).toEqual([]);
   });
 
@@ -133,52 +108,6 @@ describe('the tables', () => {
     await perform((parts) => call(parts, Object.fromEntries(rows.map(([name]) => [name, 1]))));
     const answers = warnings.map((text) => /"(.+?)".*?: (.*)/.exec(text)?.slice(1));
     expect(answers).toEqual(rows);
-  });
-
-  it.each(rowsOf(OBJECTS))('answer each member, which stays missing: %s, object %i', async (table, _, show) => {
-    const warnings = noteWarnings();
-    const rows = [...TABLES[table].advice];
-    let found: unknown;
-    const look = (object) => {
-      found = rows.filter(([name]) => name in object || object[name] !== undefined);
-    };
-    await perform((parts) => show(parts, look));
-    expect(found).toEqual([]);
-    expect(warnings.map((text) => / has no (\w+): (.*)/.exec(text)?.slice(1))).toEqual(rows);
-  });
-});
-
-describe('an object that answers', () => {
-  it.each(rowsOf(OBJECTS))(
-    'is awaited, logged, copied and compared as any other: %s, object %i',
-    async (_, __, show) => {
-      const seen: object[] = [];
-      await perform((parts) => show(parts, (object) => seen.push(object)));
-      const object = await seen[0];
-      expect(object).toBeInstanceOf(Object);
-      const keys: string[] = [];
-      for (const key in object) keys.push(key);
-      expect(keys).toEqual(Object.keys({ ...object }));
-      expect(inspect(object, { showHidden: true, depth: 0 })).not.toMatch(
-        /getJobCounts|updateProgress|extend|destroy:/,
-      );
-      expect(() => JSON.stringify(object)).not.toThrow();
-    },
-  );
-
-  it('equals a plain copy if it was plain', async () => {
-    const job = await perform(({ queue }) => queue.add(1, { id: 'a' }));
-    deepStrictEqual(job, { id: 'a', outcome: 'added', result: job.result });
-    expect(JSON.stringify(job)).toBe('{"id":"a","outcome":"added"}');
-  });
-
-  it('takes a member of that name from a program or its subclass', async () => {
-    class Mail extends JobQueue {
-      getJobCounts = () => this.counts();
-    }
-    const queue = await perform(({ client }) => Object.assign(new Mail(client, '/b'), { clean: 1 }));
-    expect(Object.keys(queue)).toEqual(['path', 'getJobCounts', 'clean']);
-    expect('clean' in JobQueue.prototype).toBe(false);
   });
 });
 

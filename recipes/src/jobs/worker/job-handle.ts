@@ -1,7 +1,5 @@
 /** The object that a program gets for a job. Programs may take it apart or spread it, so all its members are its own. */
 import { type CallLimit, checkLimit } from '../../call/limited-call.ts';
-import { RUNNING_JOB_MEMBERS } from '../../habits/bullmq.ts';
-import { addAnswers } from '../../habits/missing-members.ts';
 import type { ActiveJob, HeldJob, Job, ResumableJob } from './job.ts';
 
 /** What stands behind the handle. */
@@ -88,5 +86,3 @@ export class JobHandle<T, Result> implements HeldJob<T, Result>, ResumableJob<T>
     }
   }
 }
-
-addAnswers(JobHandle, 'a running job', RUNNING_JOB_MEMBERS);
