@@ -108,47 +108,6 @@ export {
 } from './framework/options.ts';
 export { recommended, recommendedForApache } from './framework/recommended.ts';
 export { GzipCompressionProvider } from './gzip-compression-provider.ts';
-// Released by accident. They stay for the programs that use them.
-export {
-  /** @deprecated Not meant for programs. */
-  checkFlag,
-  /** @deprecated Not meant for programs. */
-  checkMethods,
-  /** @deprecated Not meant for programs. */
-  checkOptions,
-  /** @deprecated Not meant for programs. */
-  checkSignalOption,
-  /** @deprecated Not meant for programs. */
-  type EventArguments,
-  /** @deprecated Not meant for programs. */
-  EventSource,
-  /** @deprecated Not meant for programs. */
-  isOtherData,
-  /** @deprecated Not meant for programs. */
-  isSameZnode,
-  /** @deprecated Not meant for programs. */
-  nameOfKind,
-  /** @deprecated Not meant for programs. */
-  onAbort,
-  /** @deprecated Not meant for programs. */
-  optionNames,
-  /** @deprecated Not meant for programs. */
-  PersistentWatchSupport,
-  /** @deprecated Not meant for programs. */
-  randomUuid,
-  /** @deprecated Not meant for programs. */
-  sequenceSuffix,
-  /** @deprecated Not meant for programs. */
-  shareClasses,
-  /** @deprecated Not meant for programs. */
-  startLimit,
-  /** @deprecated Not meant for programs. */
-  toWarning,
-  /** @deprecated Not meant for programs. */
-  warnOfMistake,
-  /** @deprecated Not meant for programs. */
-  withJson,
-} from './internal.ts';
 export { type LogEntry, type LogFields, type Logger, type LogLevel, pinoLogger, winstonLogger } from './logger.ts';
 export type { AbortSignalWith } from './on-abort.ts';
 export type { ACLProvider } from './operations/acl-provider.ts';

@@ -18,7 +18,7 @@ import { CREATOR } from './zookeeper/ephemeral-writes.ts';
 import { bytesOfOperations, type MultiOperation } from './zookeeper/multi.ts';
 import type { ZooKeeper } from './zookeeper/zookeeper.ts';
 
-/** The member of a client that holds its {@link Together}. A client of an earlier version has none. */
+/** The member of a client that holds its {@link Together}. */
 export const TOGETHER: unique symbol = Symbol.for('curator-ts.together');
 
 /** A protected, ephemeral and sequential znode to create. */
@@ -55,7 +55,7 @@ export class Together {
 
   /** A program that wants no containers expects its folders to stay. */
   get mayDeleteFolders(): boolean {
-    return !this.#scope.containers.refused;
+    return this.#scope.containers;
   }
 
   /** One attempt, which also makes the parents of a new folder. */
@@ -106,7 +106,7 @@ export class Together {
 
   #toFolder(path: string): Create {
     const { containers, aclProvider } = this.#scope;
-    const mode = containers.refused ? CreateMode.PERSISTENT : CreateMode.CONTAINER;
+    const mode = containers ? CreateMode.CONTAINER : CreateMode.PERSISTENT;
     return { kind: 'create', path, mode, acl: aclFor(aclProvider, path) };
   }
 

@@ -2,7 +2,7 @@
 import { Inject, Injectable, type Scope } from '@nestjs/common';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkFlag, checkOptions, nameOfKind } from 'zookeeper-client-ts/internal';
-import type { ActiveJob, JobQueueEvents, LeaderSelectorOptions, Model, ScheduleOptions } from 'zookeeper-recipes-ts';
+import type { Job, JobQueueEvents, LeaderSelectorOptions, Model, ScheduleOptions } from 'zookeeper-recipes-ts';
 import { type Injected, isInjected, resolveArgument } from './injected.ts';
 import type { ProcessorOptions } from './options.ts';
 import { checkName } from './paths.ts';
@@ -36,8 +36,7 @@ export function Processor(
 
 /** A base class for a {@link Processor}, as in `@nestjs/bullmq`. It only lets the compiler check `process`. */
 export abstract class WorkerHost {
-  // biome-ignore lint/suspicious/noExplicitAny: an override may ask for a ResumableJob, and a caller may pass less
-  abstract process(job: ActiveJob<any>): unknown;
+  abstract process(job: Job<unknown>): unknown;
 }
 
 /**

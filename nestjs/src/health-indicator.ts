@@ -19,7 +19,7 @@ export class CuratorHealthIndicator {
   isHealthy<Key extends string = 'zookeeper'>(key?: Key): Record<Key, { status: 'up' | 'down'; state: string }>;
   isHealthy(key = 'zookeeper'): Record<string, { status: 'up' | 'down'; state: string }> {
     const client = this.#client;
-    if (workloadOf(client)?.isStopped || client.lifecycle === 'STOPPED')
+    if (workloadOf(client).isStopped || client.lifecycle === 'STOPPED')
       return { [key]: { status: 'down', state: 'SHUTTING_DOWN' } };
     return { [key]: { status: client.connected ? 'up' : 'down', state: client.state ?? 'LATENT' } };
   }

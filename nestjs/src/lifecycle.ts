@@ -11,7 +11,7 @@
 import type { InjectionToken } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { type CuratorFramework, hasCode, IllegalStateError } from 'zookeeper-client-ts';
-import { announceKill, closeAtExit, JOBS_MS, outlastProcess, workloadOf } from 'zookeeper-client-ts/internal';
+import { announceKill, closeAtExit, JOBS_MS, workloadOf } from 'zookeeper-client-ts/internal';
 import type { LeaderHandle } from 'zookeeper-recipes-ts';
 import { findDecorated } from './discovery.ts';
 import type { CuratorModuleOptions } from './options.ts';
@@ -55,14 +55,14 @@ export class WorkHooks {
   async onModuleDestroy(): Promise<void> {
     const { shutdownTimeoutMs: timeoutMs = JOBS_MS } = this.#options;
     const workload = workloadOf(this.#client);
-    workload?.stopTaking(timeoutMs);
+    workload.stopTaking(timeoutMs);
     const resigned = this.#leaders.map((leader) =>
       leader.close({ timeoutMs }).catch((error: unknown) => {
         // The drain gives that leader up, and logs it.
         if (!hasCode(error, 'OPERATION_TIMEOUT')) throw error;
       }),
     );
-    await Promise.all([workload?.whenJobsEnded(), ...resigned]);
+    await Promise.all([workload.whenJobsEnded(), ...resigned]);
   }
 }
 
@@ -74,7 +74,7 @@ export class ClientHooks {
     this.#client = client;
     for (const module of modulesWith(container, ClientHooks)) module.distance = Number.POSITIVE_INFINITY;
     if (!(options.closeAtExit ?? true)) {
-      outlastProcess(client);
+      client.outlastProcess();
       return;
     }
     const undo = closeAtExit(client);

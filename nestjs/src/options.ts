@@ -4,7 +4,7 @@ import { type ConnectOptions, InvalidArgumentError } from 'zookeeper-client-ts';
 import type { JobQueue, JobQueueOptions } from 'zookeeper-recipes-ts';
 
 /** The options of `connect`, and these. Those of `recommended` and Nest's logger are the defaults. */
-export type CuratorModuleOptions = ConnectOptions<unknown> & {
+export type CuratorModuleOptions = ConnectOptions & {
   /** The servers, as in `zk1:2181,zk2:2181,zk3:2181`. */
   readonly connectString: string;
   /** False for an instance that only adds jobs: it runs no `@Processor`, `@Cron` or `@Leader`. True by default. */

@@ -1,6 +1,6 @@
 /** Starts the recipes that the decorators ask for. */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
-import { type ActiveJob, JobQueue, type LeaderHandle, lead, schedule } from 'zookeeper-recipes-ts';
+import { type Job, JobQueue, type LeaderHandle, lead, schedule } from 'zookeeper-recipes-ts';
 import type { Decorated } from './discovery.ts';
 import { pathOf } from './paths.ts';
 import { inMethod, type Role, type RoleOf } from './roles.ts';
@@ -56,7 +56,7 @@ function startWorker(client: CuratorFramework, decorated: Decorated, role: RoleO
     if (listener.event !== 'active')
       queue.on(listener.event, (...args: readonly unknown[]) => decorated.call(listener, ...args));
   const onActive = listeners.filter(({ event }) => event === 'active');
-  const announce = async (listener: Role, job: ActiveJob<unknown>): Promise<void> => {
+  const announce = async (listener: Role, job: Job<unknown>): Promise<void> => {
     try {
       await decorated.call(listener, job);
     } catch (error) {

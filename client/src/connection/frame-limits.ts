@@ -12,5 +12,5 @@ export interface FrameLimits {
   aclOf(path: string): readonly Acl[];
 }
 
-/** The member of a client that holds its {@link FrameLimits}. A client of an earlier version has none. */
+/** The member of a client that holds its {@link FrameLimits}. */
 export const FRAME_LIMITS: unique symbol = Symbol.for('curator-ts.frame-limits');

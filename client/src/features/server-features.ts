@@ -9,6 +9,9 @@ import { ErrorCode, OpCode } from 'zookeeper-protocol-ts';
 import { getOrCreate } from '../get-or-create.ts';
 import { OPTIONAL_OPERATIONS } from './optional-operations.ts';
 
+/** The option of a session that gives it the table of its client. */
+export const FEATURES: unique symbol = Symbol('features');
+
 /** The server version to assume (Curator's `ZookeeperCompatibility`). */
 export type ZookeeperCompatibility = 'LATEST' | 'ZOOKEEPER_3_5';
 

@@ -21,7 +21,7 @@ export type CuratorFrameworkState = Lifecycle;
 // biome-ignore lint/complexity/noStaticOnlyClass: it is Curator's class
 export class CuratorFrameworkFactory {
   /** The same as {@link CuratorFramework.builder}. */
-  static builder(options?: ConnectOptions<unknown>): CuratorFrameworkBuilder<CuratorFramework> {
+  static builder(options?: ConnectOptions): CuratorFrameworkBuilder<CuratorFramework> {
     return CuratorFramework.builder(options);
   }
 

@@ -3,11 +3,10 @@ import { hasCode } from '../errors.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
 import { IGNORES_STAT } from '../zookeeper/created-stat.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
-import type { ContainerSupport } from './operation-scope.ts';
 
 /** How missing znodes are created. */
 export interface CreatePathOptions {
-  readonly containers: ContainerSupport | undefined;
+  readonly containers: boolean;
   /** Called for each znode that is created. */
   readonly aclOf: (path: string) => readonly Acl[];
   readonly caller: Caller | undefined;
@@ -65,7 +64,7 @@ async function createEmpty(
 ): Promise<void> {
   // With another round trip, the call that creates a parent would fall behind later calls that find it.
   const options = { acl: aclOf(path), [CALLER]: caller, [IGNORES_STAT]: true };
-  if (containers !== undefined && !containers.refused) {
+  if (containers) {
     try {
       await zk.create(path, { ...options, mode: CreateMode.CONTAINER });
       return;

@@ -185,7 +185,7 @@ async function overcome(
     } else {
       if (!hasCode(error, 'NO_NODE') || attempts-- === 0) throw error;
       await createPath(zk, parent, {
-        containers: containers || isInNamespaceRoot ? scope.containers : undefined,
+        containers: (containers || isInNamespaceRoot) && scope.containers,
         aclOf: (ancestor) => (applyAclToParents ? acl : undefined) ?? aclFor(scope.aclProvider, ancestor),
         caller,
       });

@@ -26,5 +26,5 @@ export async function ensurePath(scope: OperationScope, path: string, options: E
   if (acl !== undefined) checkAcl(acl);
   const aclOf = (znode: string) => acl ?? aclFor(scope.aclProvider, znode);
   scope.schemaSet?.checkCreate({ path, data: EMPTY, acl: aclOf(target) }, CreateMode.PERSISTENT);
-  await scope.call((zk, caller) => createPath(zk, target, { containers: undefined, aclOf, caller }), options);
+  await scope.call((zk, caller) => createPath(zk, target, { containers: false, aclOf, caller }), options);
 }

@@ -42,7 +42,7 @@ export async function existsZnode(
     const look = () => zk.exists(target.path, { watcher, [CALLER]: caller });
     if (!parents && !containers) return look();
     return createPath(zk, parentOf(target.path), {
-      containers: containers ? scope.containers : undefined,
+      containers: containers && scope.containers,
       aclOf: (ancestor) => acl ?? aclFor(scope.aclProvider, ancestor),
       caller,
     }).then(look);

@@ -23,7 +23,8 @@ export interface OperationScope {
   readonly schemaSet: SchemaSet | undefined;
   /** 0 ≤ x < 1. */
   readonly random: () => number;
-  readonly containers: ContainerSupport;
+  /** False if the program wants no containers as parents. What the servers refuse is in the table of features. */
+  readonly containers: boolean;
   readonly unwantedZnodes: UnwantedZnodes;
   /** The pending calls of `addWatch`, of all views. */
   readonly pendingAdds: Set<PendingAdd>;
@@ -45,10 +46,6 @@ export interface OperationScope {
   call<T>(attempt: CallAttempt<T>, options: OperationOptions, dataBytes?: number): Promise<T>;
   /** Creates the namespace's own znode if it is missing. */
   restoreNamespace(zk: ZooKeeper, caller: Caller): Promise<void>;
-  /** @deprecated For subclasses of builders that were written for earlier versions. Use {@link call}. */
-  retry<T>(attempt: (zk: ZooKeeper) => Promise<T>, signal: AbortSignal | undefined, dataBytes?: number): Promise<T>;
-  /** @deprecated As {@link retry}. Use {@link restoreNamespace}. */
-  makeNamespace(zk: ZooKeeper, signal: AbortSignal | undefined): Promise<void>;
   /**
    * Continues a failed call in the background until it succeeds, the server refuses (an `error` event) or the client
    * closes.
@@ -66,11 +63,3 @@ export interface PendingAdd {
 
 /** Parent → the ids of abandoned protected znodes that may exist below it. One listing of the parent finds them all. */
 export type UnwantedZnodes = Map<string, Set<string>>;
-
-/**
- * Whether the program has refused containers as parents. What the servers refuse is in the table of features. It is no
- * plain boolean, because released types reach it.
- */
-export interface ContainerSupport {
-  refused: boolean;
-}

@@ -26,7 +26,7 @@ import {
   OperationTimeoutError,
   SessionExpiredError,
 } from '../errors.ts';
-import { PersistentWatchSupport } from '../features/persistent-watch-support.ts';
+import { FEATURES, ServerFeatures } from '../features/server-features.ts';
 import {
   accepted,
   FakeMachine,
@@ -56,10 +56,10 @@ const STAT: Stat = {
 function connect(options: Partial<ZooKeeperOptions> = {}) {
   const machine = new FakeMachine();
   // The kind of the ensemble is known, so the test's requests are the only ones.
-  const features = Object.assign(new PersistentWatchSupport(options.zookeeperCompatibility), {
+  const features = Object.assign(new ServerFeatures(options.zookeeperCompatibility), {
     product: { name: 'ZooKeeper' },
   });
-  const zk = new ZooKeeper({ connectString: 'zk1', ports: machine.ports, persistentWatches: features, ...options });
+  const zk = new ZooKeeper({ connectString: 'zk1', ports: machine.ports, [FEATURES]: features, ...options });
   machine.link.accept();
   return { machine, zk };
 }

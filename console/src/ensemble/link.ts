@@ -33,7 +33,7 @@ export interface EnsembleOptions {
 }
 
 /** What a login presents to ZooKeeper. */
-export type Identity = Pick<FrameworkOptions<unknown>, 'sasl' | 'authorization'>;
+export type Identity = Pick<FrameworkOptions, 'sasl' | 'authorization'>;
 
 /** Room for the names of a million children. */
 const REPLY_BYTES_MAX = 128 * 1024 * 1024;

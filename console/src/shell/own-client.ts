@@ -15,7 +15,7 @@ type Options = ClientAccess['options'];
 export const connectMsOf = (options: Options): number => (options.waitsForConnection ? options.timeoutMs : CONNECT_MS);
 
 /** @throws ConnectionLossError if no server accepts it in time; AuthFailedError */
-export function openClient(options: Options, more: ConnectOptions<unknown>): Promise<CuratorFramework> {
+export function openClient(options: Options, more: ConnectOptions): Promise<CuratorFramework> {
   const { connectString, timeoutMs, canBeReadOnly, frameBytesMax, tls, sasl } = options;
   return connect(connectString, {
     ...recommended,

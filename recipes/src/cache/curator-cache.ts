@@ -340,11 +340,8 @@ export class CuratorCache<T = Uint8Array>
   async #follow(): Promise<void> {
     const { singleNode = false, selector, smallValues } = this.#options;
     // The cache stores the data, so the stream need not.
-    const options = { recursive: !singleNode, selector, keepData: false, decompressed: false };
-    // A client of an earlier version, in another copy of the package, would warn of the option.
-    const stream = this.#client
-      .watch(this.path, smallValues ? { ...options, smallValues: true } : options)
-      [Symbol.asyncIterator]();
+    const options = { recursive: !singleNode, selector, smallValues, keepData: false, decompressed: false };
+    const stream = this.#client.watch(this.path, options)[Symbol.asyncIterator]();
     this.#stream = stream;
     this.#streams++;
     // Znodes from an earlier stream. Those that this stream does not report before its first `synced` are gone.

@@ -48,13 +48,6 @@ describe('withinTime', () => {
     await expect(waiting).rejects.toBeInstanceOf(InvalidArgumentError);
   });
 
-  it('needs only a clock', async () => {
-    const clock = new VirtualClock();
-    const waiting = withinTime({ clock, path: '/lock', timeoutMs: 50 }, forEver).catch(({ message }) => message);
-    clock.advance(50);
-    expect(await waiting).toBe('/lock was not granted within 50 ms');
-  });
-
   it('leaves no timer behind, whatever comes of it', async () => {
     const clock = new VirtualClock();
     await withinTime({ client: onlineClient(clock), path: '/lock', timeoutMs: 50 }, async () => 'done');

@@ -109,6 +109,8 @@ shareClasses({ AcquireTimeoutError });
 type Client = Pick<CuratorFramework, 'clock' | 'connected' | 'lifecycle' | 'zookeeper' | 'whenClosed'>;
 
 interface Limit<T> extends AcquireOptions {
+  /** Its clock keeps the time, and the error says why it could ask no server. */
+  readonly client: Client;
   /** The recipe's path, for the error message. */
   readonly path: string;
   /**
@@ -125,9 +127,6 @@ interface Limit<T> extends AcquireOptions {
   readonly findFirst?: (() => Promise<FirstInLine | undefined>) | undefined;
 }
 
-/** With a client, the error says why no server could be asked. Programs may have only a clock. */
-type LimitOfClient<T> = Limit<T> & ({ readonly client: Client } | { readonly clock: Clock });
-
 /** How long a call that was given up waits for the server to confirm its clean-up. */
 const GRACE_MS = 750;
 
@@ -137,10 +136,10 @@ const GRACE_MS = 750;
  * loses the caller's span.
  * @throws InvalidArgumentError if `timeoutMs` is negative or not a number
  */
-export async function withinTime<T>(limit: LimitOfClient<T>, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function withinTime<T>(limit: Limit<T>, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const wait = (signal: AbortSignal) => lendSpan(() => work(signal));
-  const client = 'client' in limit ? limit.client : undefined;
-  const clock = 'client' in limit ? limit.client.clock : limit.clock;
+  const { client } = limit;
+  const { clock } = client;
   const limitMs = checkTimeout(limit.timeoutMs);
   limit.signal?.throwIfAborted();
   try {
@@ -152,14 +151,14 @@ export async function withinTime<T>(limit: LimitOfClient<T>, work: (signal: Abor
           );
     return await followCall(clock, 'recipe', call);
   } catch (error) {
-    if (hasCode(error, 'CLIENT_CLOSED')) await client?.whenClosed();
+    if (hasCode(error, 'CLIENT_CLOSED')) await client.whenClosed();
     throw error;
   }
 }
 
 interface LimitedCall<T> {
   readonly limit: Limit<T>;
-  readonly client: Client | undefined;
+  readonly client: Client;
   readonly clock: Clock;
   readonly limitMs: number;
   readonly resolve: (result: T) => void;
@@ -199,8 +198,7 @@ class LimitedWait<T> {
   }
 
   #onLimit(): void {
-    const { client } = this.#call;
-    this.#giveUp(this.#toTimeout(client && whyOffline(client)));
+    this.#giveUp(this.#toTimeout(whyOffline(this.#call.client)));
   }
 
   #giveUp(reason: unknown): void {
@@ -210,13 +208,13 @@ class LimitedWait<T> {
     const { client, clock, limit } = this.#call;
     if (limit.undo !== undefined) this.#timer = clock.after(GRACE_MS, () => this.#abandon());
     // The limit may be that of a multi lock. If the look-up fails, the time-out is still the error to report.
-    if (client?.connected && isTimeout(reason)) this.#finding = limit.findFirst?.().catch(() => undefined);
+    if (client.connected && isTimeout(reason)) this.#finding = limit.findFirst?.().catch(() => undefined);
     this.#controller.abort(reason);
   }
 
   #abandon(): void {
     const { client, limit } = this.#call;
-    const cause = (client && whyOffline(client)) ?? new Error('the server does not answer');
+    const cause = whyOffline(client) ?? new Error('the server does not answer');
     const reason = limit.signal?.aborted ? limit.signal.reason : this.#toTimeout(cause);
     this.#reject(reason);
     this.#controller.abort(reason);

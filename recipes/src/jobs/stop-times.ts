@@ -21,6 +21,6 @@ export function toStopTimes(
     );
   const { signal, timeoutMs } = toListenerLimit('close(options)', options);
   const workload = workloadOf(client);
-  if (timeoutMs === undefined && workload?.isDraining) return { ...workload.timeForJobs, signal };
+  if (timeoutMs === undefined && workload.isDraining) return { ...workload.timeForJobs, signal };
   return { runMs: checkTimeout(timeoutMs === undefined ? JOBS_MS : timeoutMs), cleanUpMs: 0, signal };
 }

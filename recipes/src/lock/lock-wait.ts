@@ -37,10 +37,10 @@ export function waitForLock<Grant>(
 ): Promise<Grant> {
   const limit = { client, path, signal, timeoutMs, undo, findFirst, dropsSignal, attemptMs: ATTEMPT_MS };
   if (recipe === undefined) return withinTime(limit, wait);
-  const askDrain = workloadOf(client)?.askForLock?.(path);
+  const askDrain = workloadOf(client).askForLock(path);
   const admit = (granted: Grant): Grant | Promise<Grant> => {
     if (!granted) return granted;
-    const answer = askDrain?.();
+    const answer = askDrain();
     if (answer === 'afterDrain') return outlastDrain(client, path).then(() => admit(granted));
     if (answer === 'refused') {
       undo(granted);
@@ -57,8 +57,7 @@ export function waitForLock<Grant>(
  * @throws ClientClosedError if the client closes right after its drain, as it usually does
  */
 async function outlastDrain(client: CuratorFramework, path: string): Promise<void> {
-  const workload = workloadOf(client);
-  await (workload?.whenLateHolderBegins?.() ?? workload?.drain());
+  await workloadOf(client).whenLateHolderBegins();
   await new Promise<void>((resolve) => client.clock.soon(resolve));
   if (client.lifecycle === 'STOPPED')
     throw new ClientClosedError(`the client was closed while waiting at ${path}`, { path });

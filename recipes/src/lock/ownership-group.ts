@@ -72,6 +72,3 @@ export async function releaseAll(parts: readonly Held[]): Promise<void> {
   for (const part of parts.toReversed()) await part.release().catch((error) => failures.push(error));
   if (failures.length > 0) throw failures[0];
 }
-
-/** The former name, which programs may still import. */
-export { OwnershipGroup as HeldTogether };

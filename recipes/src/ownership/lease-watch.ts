@@ -14,13 +14,10 @@ const GRACE_POLL_MS = 1000;
 export const needsGrace = (client: CuratorFramework): boolean =>
   client.state === undefined || client.state === 'READ_ONLY' || client.isErrorState(client.state);
 
-/** A client of an earlier version, in another copy of the package, knows no grace. */
-export const graceEndOf = (client: CuratorFramework): number => client.graceEnd ?? Number.NEGATIVE_INFINITY;
-
 export class LeaseWatch {
   readonly #client: CuratorFramework;
   readonly #events: EventSource<{ doubt: [] }>;
-  #subscriptions: readonly ((() => void) | undefined)[] = [];
+  #subscriptions: readonly (() => void)[] = [];
   #timer: Timer | undefined;
   /** When the timer fires. Infinite without one. */
   #dueAt = Number.POSITIVE_INFINITY;
@@ -41,7 +38,7 @@ export class LeaseWatch {
       this.#subscriptions = [
         client.on('state', this.#checkAll),
         client.on('lifecycle', this.#checkAll),
-        client.onGraceCancelled?.(this.#checkAll),
+        client.onGraceCancelled(this.#checkAll),
       ];
     }
     const remove = listenTo(this.#events, 'doubt', check);
@@ -50,7 +47,7 @@ export class LeaseWatch {
       remove();
       if (this.#events.has('doubt')) return;
       this.#stopTimer();
-      for (const unsubscribe of this.#subscriptions) unsubscribe?.();
+      for (const unsubscribe of this.#subscriptions) unsubscribe();
     };
   }
 
@@ -64,7 +61,7 @@ export class LeaseWatch {
   #startTimer(): void {
     const client = this.#client;
     const { clock } = client;
-    const dueAt = needsGrace(client) ? Math.min(graceEndOf(client), clock.now() + GRACE_POLL_MS) : client.leaseEnd;
+    const dueAt = needsGrace(client) ? Math.min(client.graceEnd, clock.now() + GRACE_POLL_MS) : client.leaseEnd;
     if (this.#dueAt <= dueAt) return;
     this.#timer?.cancel();
     this.#dueAt = dueAt;

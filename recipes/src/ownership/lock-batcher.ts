@@ -94,11 +94,8 @@ export class LockBatcher {
     this.#batches = new TurnBatches(client, () => this.#flush());
   }
 
-  /** Undefined for a client of an earlier version, in another copy of the package. */
-  static of(client: CuratorFramework): LockBatcher | undefined {
-    const known = batchers.get(client);
-    const together = known ? undefined : bookkeeping(client)[TOGETHER];
-    return together ? getOrCreate(batchers, client, () => new LockBatcher(client, together)) : known;
+  static of(client: CuratorFramework): LockBatcher {
+    return getOrCreate(batchers, client, () => new LockBatcher(client, bookkeeping(client)[TOGETHER]));
   }
 
   /** One attempt, in the order of `lines`. If it rejects, no znode stays behind. A sent request outlasts the signal. */

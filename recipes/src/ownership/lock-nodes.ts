@@ -7,7 +7,7 @@
  *   and no cycle of waits arises.
  * - The last check and the grant share one tick.
  */
-import { type CuratorFramework, hasCode, InvalidArgumentError } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { CLEAN_UP, unlessAborted } from 'zookeeper-client-ts/internal';
 import { AGAIN, done, type Next, PAUSE, SLEEP } from '../waiting/recipe-loop.ts';
 import { turnToStart } from '../waiting/starts.ts';
@@ -58,9 +58,6 @@ export class LockNodes {
   /** @param wake called when the contender should look again */
   constructor(client: CuratorFramework, paths: readonly string[], options: ContenderOptions, wake: () => void) {
     const batcher = options.isBatched ? LockBatcher.of(client) : undefined;
-    if (paths.length > 1 && batcher === undefined) {
-      throw new InvalidArgumentError('client', 'it is of an earlier version, which locks no list of names: upgrade it');
-    }
     this.#client = client;
     this.#options = options;
     this.#lines = paths.map((path) => ({ path, naming: namingOf(client, path, options) }));

@@ -23,7 +23,7 @@ const takenLocks = new WeakMap<object, { readonly keys: Set<string>; characters:
 
 /** The views of a client share their workload. A program may make one for each call, as `withSession` does. */
 const takenOf = (client: CuratorFramework) =>
-  getOrCreate(takenLocks, workloadOf(client) ?? client, () => ({ keys: new Set<string>(), characters: 0 }));
+  getOrCreate(takenLocks, workloadOf(client), () => ({ keys: new Set<string>(), characters: 0 }));
 
 /** A lock may be free for readers, and taken for writers. */
 const keyOf = ({ namespace }: CuratorFramework, { naming }: Lock): string =>

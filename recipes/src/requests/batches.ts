@@ -1,6 +1,6 @@
 /** The one way to split work into requests. Each fits the client's `frameBytesMax`, and so does the reply to a write. */
 import type { Acl, CuratorFramework } from 'zookeeper-client-ts';
-import { FRAME_BYTES_MAX_DEFAULT, FRAME_LIMITS, type FrameLimits } from 'zookeeper-client-ts/internal';
+import { FRAME_LIMITS, type FrameLimits } from 'zookeeper-client-ts/internal';
 
 /** An operation of a transaction or a multiRead, as far as its size depends on it. */
 export interface SizedOp {
@@ -99,16 +99,7 @@ function* splitBy<Item>(
 const minus = (room: readonly number[], sizes: readonly number[]): number[] =>
   room.map((left, index) => left - (sizes[index] ?? 0));
 
-/** A client of an earlier version, in another copy of the package, is taken to have the defaults. */
-export const frameLimitsOf = (client: CuratorFramework): FrameLimits => client[FRAME_LIMITS] ?? DEFAULT_LIMITS;
-
-const DEFAULT_LIMITS: FrameLimits = {
-  requestBytesMax: FRAME_BYTES_MAX_DEFAULT,
-  replyBytesMax: FRAME_BYTES_MAX_DEFAULT,
-  rootBytes: 0,
-  defaultDataBytes: 0,
-  aclOf: () => [],
-};
+export const frameLimitsOf = (client: CuratorFramework): FrameLimits => client[FRAME_LIMITS];
 
 const roomBeside = (frame: FrameLimits, ops: readonly SizedOp[]): number[] =>
   minus([frame.requestBytesMax - HEADER_BYTES, frame.replyBytesMax - HEADER_BYTES], bytesOf(frame, ops));

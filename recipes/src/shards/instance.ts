@@ -185,19 +185,19 @@ export class Instance extends Listenable<ShardsEvents> {
   /** The work runs until its signal fires, so that fires as soon as the drain waits for it, also with a deadline. */
   #joinDrain(): () => void {
     const workload = workloadOf(this.#client);
-    const endWork = workload?.add({
+    const endWork = workload.add({
       kind: 'callback',
       describe: () => this.#log.describeRunning(),
       finish: () => this.#enter('stopping'),
       giveUp: () => Promise.allSettled([...this.#owners.values()].map((owner) => owner.giveUp())),
     });
-    const removeTaker = workload?.addTaker({
+    const removeTaker = workload.addTaker({
       name: `the instance of the shards at ${this.#path}`,
       stopTaking: () => this.#enter(this.#present === undefined ? 'stopping' : 'draining'),
     });
     return () => {
-      endWork?.();
-      removeTaker?.();
+      endWork();
+      removeTaker();
     };
   }
 

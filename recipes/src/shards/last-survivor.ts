@@ -14,8 +14,6 @@ export function warnIfTooMany(
   signal: AbortSignal,
 ): Promise<boolean> {
   const step = async () => {
-    // A client of 0.2.0, in another copy of the package, can't count its ephemeral znodes.
-    if (client.zookeeper.countFitting === undefined) return done(false);
     const { root } = client.watchScope.namespace;
     const paths = keys.map((key) => `${root}${lockPathOf(path, key)}/${LOCK_NAME}`);
     const { count, bytesMax } = await client.zookeeper.countFitting(paths);

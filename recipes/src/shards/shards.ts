@@ -42,7 +42,7 @@ export interface ShardsOptions {
 }
 
 /** One instance of {@link shards}. */
-export interface ShardsHandle extends AsyncDisposable {
+export interface ShardsHandle extends AsyncDisposable, Omit<Listenable<ShardsEvents>, 'on'> {
   /** This instance's name. */
   readonly id: string;
   /** `CLOSED` once it has left and all its work has returned: after `close`, a drain, or the close of its client. */
@@ -81,9 +81,6 @@ export interface ShardsHandle extends AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** What {@link shards} returns. An object of your own needs only the members of {@link ShardsHandle}. */
-export interface ListenableShardsHandle extends ShardsHandle, Omit<Listenable<ShardsEvents>, 'on'> {}
-
 const OPTIONS = optionNames<keyof ShardsOptions>({ keys: true, id: true, settleMs: true, even: 'flag' });
 
 const SETTLE_MS = 500;
@@ -118,7 +115,7 @@ export function shards(
   path: string,
   options: ShardsOptions,
   work: (key: string, ownership: Ownership) => unknown,
-): ListenableShardsHandle {
+): ShardsHandle {
   checkRecipe(client, path);
   checkOptions('shards(client, path, options, work)', options, OPTIONS);
   const { id = Buffer.from(client.lockData).toString().slice(0, ID_LENGTH_MAX), settleMs = SETTLE_MS } = options;

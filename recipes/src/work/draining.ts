@@ -5,7 +5,7 @@ import { isInterruption } from '../ownership/ownership.ts';
 
 /** Makes the drain wait until `ended` resolves. */
 export function waitInDrain(client: CuratorFramework, work: Work, ended: Promise<unknown>): void {
-  void ended.then(workloadOf(client)?.add(work));
+  void ended.then(workloadOf(client).add(work));
 }
 
 /**
@@ -18,7 +18,7 @@ export function isStopped(
   error: unknown,
 ): boolean {
   if (signal && isInterruption(signal, error)) return true;
-  return client !== undefined && workloadOf(client)?.isStopped === true && isAskedToStop(error);
+  return client !== undefined && workloadOf(client).isStopped && isAskedToStop(error);
 }
 
 const NAMES_MAX = 3;

@@ -28,14 +28,6 @@ export function clocksFor({ clock, dataDir }: { clock?: TestingClock | undefined
   if (!(clock instanceof TestingClock)) throw new ConfigError('clock: not a TestingClock');
   if (dataDir !== undefined) throw new ConfigError('clock: a real disk cannot follow it; leave out dataDir');
   const timeline = timelineOf(clock);
-  const ordinary = () =>
-    withAlarm(
-      clock,
-      () => clock.now(),
-      (ms, wake) => clock.after(ms, wake),
-    );
-  // The clock is that of an earlier version, in another copy of the package. It skips nothing.
-  if (timeline === undefined) return { ...REAL, forServer: ordinary, forTest: ordinary };
   return {
     forServer: () =>
       withAlarm(

@@ -17,7 +17,6 @@ import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fa
 import { CronExpression } from '@nestjs/schedule';
 import { Test, type TestingModule, type TestingModuleBuilder } from '@nestjs/testing';
 import {
-  type ActiveJob,
   CuratorFramework,
   connect,
   controlSchedule,
@@ -436,7 +435,7 @@ describe('@Processor', () => {
   it('with the scope of a request is made for each job, which it can inject', async () => {
     @Processor({ name: 'mail', scope: Scope.REQUEST })
     class Mailer {
-      constructor(@Inject(REQUEST) private readonly job: ActiveJob<string>) {}
+      constructor(@Inject(REQUEST) private readonly job: Job<string>) {}
       process() {
         return this.job.data;
       }

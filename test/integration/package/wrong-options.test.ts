@@ -35,7 +35,7 @@ const NOT_CALLED = [
   // Their argument is a record that the library has made.
   /\.(nextDelayMs|restore|onAppended|reportError|__@REPORT@\d+)$/,
   // Interfaces and base classes: their implementations are called.
-  /\b(InterProcessLock|FairLock|LineLock|ConsumableQueue|AtomicZnode|DistributedAtomicNumber)\b/,
+  /\b(InterProcessLock|FairLock|ConsumableQueue|AtomicZnode|DistributedAtomicNumber)\b/,
   // They are checks themselves.
   /^(validatePath|checkSignalOption)$/,
 ];
@@ -167,7 +167,6 @@ const INSTANCES: Record<string, () => unknown> = {
   ServiceProvider: () => new recipes.ServiceDiscovery(client, newPath()).serviceProvider('a'),
   Ownership: () => new recipes.InterProcessMutex(client, newPath()).acquire(),
   OwnershipGroup: acquireGroup,
-  HeldTogether: acquireGroup,
   LockManager: () => recipes.lockManager(client, newPath()),
   QueueMessage: async () => {
     const queue = new recipes.DistributedQueue(client, newPath());
@@ -179,7 +178,6 @@ const INSTANCES: Record<string, () => unknown> = {
   WatchedZnode: () => clientRx.watch(client, newPath()),
   ScheduleHandle: () => recipes.schedule(client, newPath(), { cron: '@yearly' }, () => undefined),
   ShardsHandle: newShards,
-  ListenableShardsHandle: newShards,
   LeaderHandle: () => recipes.lead(client, newPath(), nothing),
   ConsumerHandle: () => newJobQueue().work(nothing),
   JobQueue: newJobQueue,

@@ -1,6 +1,6 @@
 /** The rows of the job queue and its jobs. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { type HeldJob, type JobOptions, JobQueue, type ResumableJob } from 'zookeeper-recipes-ts';
+import { type HeldJob, type JobOptions, JobQueue } from 'zookeeper-recipes-ts';
 import { closure, loop, once, recipeRequest, settlement, upkeep } from './kinds.fixture.ts';
 import { and, closable, closeIfObserved, closing, firstOf, PATH, type Row, rowsOf } from './row.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
@@ -47,7 +47,7 @@ const holding = {
     await addByOther(stage);
     const queue = queueOf(stage.client);
     const { value } = await queue.consume({ attempts: 1 })[Symbol.asyncIterator]().next();
-    return { queue, job: value as HeldJob<string> & ResumableJob<string> }; // The queue is open.
+    return { queue, job: value as HeldJob<string> }; // The queue is open.
   },
   close: ({ queue }: { queue: JobQueue<string> }) => queue.close({ timeoutMs: 0 }),
 };
@@ -187,7 +187,7 @@ export const JOB_ROWS: readonly Row[] = [
       call: ({ job }, options) => job.complete('sent', options),
       applied: count('done'),
     },
-    'ResumableJob.update': {
+    'Job.update': {
       kind: { ...settlement, bareNumber: 'INVALID_ARGUMENT' },
       outlastsAbort: true,
       isThin: true,

@@ -40,7 +40,7 @@ export async function withCrew({ workers, partitions = 256, servers = 'LATEST', 
       .ports(countingFrames(process.clientPorts, onFrame))
       .build();
     await run.perform(() => client.start().blockUntilConnected());
-    client.watchScope.persistentWatches.product = { name: 'ZooKeeper' };
+    client.watchScope.connection.features.product = { name: 'ZooKeeper' };
     const handler = ({ data }: Job<string>) => {
       const [name = '', ms] = data.split(' ');
       starts.push({ name, at: run.world.nowMs, worker });

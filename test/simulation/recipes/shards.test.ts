@@ -383,7 +383,7 @@ describe('a drain', () => {
     const a = await join('a');
     const b = await join('b');
     const before = owners.keysOf('a');
-    await run.perform(() => [workloadOf(run.client)?.stopTaking(undefined), a.setKeys([...KEYS, 'new'])]);
+    await run.perform(() => [workloadOf(run.client).stopTaking(undefined), a.setKeys([...KEYS, 'new'])]);
     await run.performElsewhere(() => b.close());
     const c = await join('c');
     expect([owners.keysOf('a'), owners.running.size]).toEqual([before, 12]);
@@ -397,7 +397,7 @@ describe('a drain', () => {
     const { run, join, settle } = await stage();
     await join('b');
     const [router, closing] = [await join('a', { keys: [] }), await join('a', { keys: [] })];
-    await run.perform(() => workloadOf(run.client)?.stopTaking(undefined));
+    await run.perform(() => workloadOf(run.client).stopTaking(undefined));
     await run.perform(() => closing.close());
     await settle();
     expect([router.ownerOf('tenant-1'), router.state, closing.state]).toEqual(['b', 'STARTED', 'CLOSED']);
@@ -412,7 +412,7 @@ describe('a drain', () => {
       await run.client.create(`${PATH}/claims`, { acl: READ_ACL });
     });
     const [, b, c] = [await join('a', EVEN), await join('b', EVEN), await join('c', EVEN)];
-    await run.perform(() => workloadOf(run.client)?.stopTaking(undefined));
+    await run.perform(() => workloadOf(run.client).stopTaking(undefined));
     await settle();
     expect(owners.keysOf('a').length).toBe(4);
     await run.performElsewhere(() => b.close());

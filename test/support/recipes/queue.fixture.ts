@@ -72,7 +72,7 @@ export async function moreClients(run: ClientWorld, count: number, servers: Zook
   );
   await run.perform(() => Promise.all(clients.map((client) => client.start().blockUntilConnected())));
   // A client with its tracker, which is the default, knows this before its first call.
-  for (const { watchScope } of clients) watchScope.persistentWatches.product = { name: 'ZooKeeper' };
+  for (const { watchScope } of clients) watchScope.connection.features.product = { name: 'ZooKeeper' };
   return clients;
 }
 

@@ -394,21 +394,13 @@ describe('the sources', () => {
     expect(sources.map((source) => source.path).filter((path) => !reached.has(path))).toEqual([]);
   });
 
-  it('hold no type holes but those that keep released programs compiling', () => {
+  it('hold no type holes but for the package of Prometheus, which may be missing', () => {
     const hole = /\bas any\b|[:=>] any\b|<any>/;
     const comment = /@ts-(ignore|expect-error|nocheck)/;
     const wrong = sources
       .filter((source) => hole.test(source.code) || comment.test(source.text))
       .map((source) => source.path);
-    expect(wrong.sort()).toEqual([
-      'client/src/framework/options.ts',
-      'client/src/zookeeper/zookeeper.ts',
-      'nestjs/src/decorators.ts',
-      'recipes/src/election/leader-selector.ts',
-      'recipes/src/queue/consumer/error-modes.ts',
-      'recipes/src/telemetry/prom-client.ts',
-      'server/src/node/http/http-handler.ts',
-    ]);
+    expect(wrong).toEqual(['recipes/src/telemetry/prom-client.ts']);
   });
 
   it('recognize the errors of Node in every realm', () => {

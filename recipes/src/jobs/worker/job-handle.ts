@@ -1,10 +1,9 @@
 /** The object that a program gets for a job. Programs may take it apart or spread it, so all its members are its own. */
 import { type CallLimit, checkLimit } from '../../call/limited-call.ts';
-import type { ActiveJob, HeldJob, Job, ResumableJob } from './job.ts';
+import type { HeldJob, Job } from './job.ts';
 
 /** What stands behind the handle. */
-export interface Attempt<Result>
-  extends Pick<ActiveJob<unknown>, 'signal' | 'followUp' | 'write' | 'progress' | 'snooze'> {
+export interface Attempt<Result> extends Pick<Job<unknown>, 'signal' | 'followUp' | 'write' | 'progress' | 'snooze'> {
   /** Data that it refuses without asking the server makes it throw, so no later update builds on that. */
   update(data: unknown): Promise<void>;
   complete(result: Result): Promise<void>;
@@ -13,14 +12,14 @@ export interface Attempt<Result>
   limit(method: string, options: CallLimit | undefined, settled: Promise<void>): Promise<void>;
 }
 
-export class JobHandle<T, Result> implements HeldJob<T, Result>, ResumableJob<T> {
+export class JobHandle<T, Result> implements HeldJob<T, Result> {
   readonly id: string;
   data: T;
   readonly key: string | undefined;
   readonly attempt: number;
   readonly token: bigint;
   readonly trace: Job<T>['trace'];
-  readonly schedule: ActiveJob<T>['schedule'];
+  readonly schedule: Job<T>['schedule'];
   declare readonly signal: AbortSignal;
   readonly #of: Attempt<Result>;
   /** While updates are under way: the stored data, and then theirs, in the order of the calls. `data` is the last. */
@@ -36,7 +35,7 @@ export class JobHandle<T, Result> implements HeldJob<T, Result>, ResumableJob<T>
 
   constructor(
     of: Attempt<Result>,
-    fields: Pick<ActiveJob<T>, 'id' | 'data' | 'key' | 'attempt' | 'token' | 'trace' | 'schedule'>,
+    fields: Pick<Job<T>, 'id' | 'data' | 'key' | 'attempt' | 'token' | 'trace' | 'schedule'>,
   ) {
     this.#of = of;
     this.id = fields.id;
@@ -51,9 +50,9 @@ export class JobHandle<T, Result> implements HeldJob<T, Result>, ResumableJob<T>
 
   readonly followUp: Job<T>['followUp'] = (queue, data, options) => this.#of.followUp(queue, data, options);
   readonly write: Job<T>['write'] = (ops) => this.#of.write(ops);
-  readonly progress: ActiveJob<T>['progress'] = (value) => this.#of.progress(value);
-  readonly snooze: ActiveJob<T>['snooze'] = (pauseMs) => this.#of.snooze(pauseMs);
-  readonly update: ResumableJob<T>['update'] = async (data, options = {}) => {
+  readonly progress: Job<T>['progress'] = (value) => this.#of.progress(value);
+  readonly snooze: Job<T>['snooze'] = (pauseMs) => this.#of.snooze(pauseMs);
+  readonly update: Job<T>['update'] = async (data, options = {}) => {
     checkLimit('update(data, options)', options);
     await this.#of.limit('update', options, this.#show(data, this.#of.update(data)));
   };

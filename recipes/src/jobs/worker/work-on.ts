@@ -5,7 +5,7 @@ import { type ObservableOf, runWork } from '../../call/run-work.ts';
 import { isInterruption } from '../../ownership/ownership.ts';
 import { isStopped } from '../../work/draining.ts';
 import type { Handled } from '../../work/message-loop.ts';
-import type { ResumableJob } from './job.ts';
+import type { Job } from './job.ts';
 import type { RunningJob } from './running-job.ts';
 
 /**
@@ -14,26 +14,14 @@ import type { RunningJob } from './running-job.ts';
  * `job.signal` unsubscribes, and the job is then not done.
  * @inline
  */
-export type JobHandler<T, Result, Returned> = (
-  job: ResumableJob<T>,
-) => Result | PromiseLike<Result> | (Returned & IfFits<Returned, Result>);
-
-/**
- * Accepts an Observable of results, also behind a promise. Where nothing has inferred `Returned`, the compiler takes this
- * for `never`. So a program's stand-in or wrapper for `work` sees a handler without Observables, and compiles.
- * @inline
- */
-type IfFits<Returned, Result> = unknown extends Returned
-  ? never
-  : [Awaited<Returned>] extends [Result | ObservableOf<Result>]
-    ? // biome-ignore lint/suspicious/noExplicitAny: the compiler leaves only such a branch out of a type that it can't resolve yet
-      any
-    : never;
+export type JobHandler<T, Result> = (
+  job: Job<T>,
+) => Result | ObservableOf<Result> | PromiseLike<Result | ObservableOf<Result>>;
 
 /** Resolves when the call is over, or when its job was taken away. Never rejects. */
 export function workOn<T, Result>(
   running: RunningJob<T, Result>,
-  handler: (job: ResumableJob<T>) => unknown,
+  handler: (job: Job<T>) => unknown,
   report: (error: unknown, id: string, attempt: number) => void,
   workerSignal: AbortSignal | undefined,
 ): Promise<Handled | undefined> {

@@ -9,13 +9,11 @@ export interface HttpHandler {
    * listeners and promises that it starts. The program's `uncaughtException` listeners may see those errors too.
    * Node gives no way to trace the error of a `queueMicrotask` callback, so that one ends the process.
    */
-  // biome-ignore lint/suspicious/noExplicitAny: it may return anything, and programs pass its result on as `void`
-  handle(request: IncomingMessage, response: ServerResponse, visitor: HttpVisitor): any;
+  handle(request: IncomingMessage, response: ServerResponse, visitor: HttpVisitor): unknown;
   /** Returns a line for `zkserver` to print when it has started. `url` is the handler's address, with a final slash. */
   greeting?(url: string): string;
   /** Called when the server closes, while it still serves clients. */
-  // biome-ignore lint/suspicious/noExplicitAny: it may return anything, and programs pass its result on as `void`
-  close?(): any;
+  close?(): unknown;
 }
 
 /** The sender of an HTTP request, as a client of this server. */

@@ -12,7 +12,7 @@ import { roundUp, type Timer, Timers } from './timers.ts';
 const SKIP_MS_MIN = 200;
 
 /** A `TestingClock` has no other `TestTime`. */
-export const timelineOf = (clock: object): Timeline | undefined => testTimeOf(clock) as Timeline | undefined;
+export const timelineOf = (clock: object): Timeline => testTimeOf(clock) as Timeline;
 
 export class Timeline implements TestTime {
   readonly #real = new SystemClock();

@@ -1,6 +1,6 @@
 /** Producers and workers that use every feature of a job queue at once. The seed decides the mix. */
 
-import { JobCancelledError, type JobLimits, type JobOptions, JobQueue, type ResumableJob } from 'zookeeper-recipes-ts';
+import { type Job, JobCancelledError, type JobLimits, type JobOptions, JobQueue } from 'zookeeper-recipes-ts';
 import { Draws } from '../../../../simulator/src/machine/random.ts';
 import type { Life } from '../../../support/simulator/policies.fixture.ts';
 import type { Marks } from '../../../support/simulator/seeds.fixture.ts';
@@ -179,11 +179,11 @@ class Programs {
     return this.#concurrencies[this.#run.actors.indexOf(actor)] ?? 0;
   }
 
-  #isCancelled(job: ResumableJob<Task>): boolean {
+  #isCancelled(job: Job<Task>): boolean {
     return this.#endings.cancelledRuns.has(runOf(valueOfJob(job), job.token));
   }
 
-  #hasTimeLimit({ data }: ResumableJob<Task>): boolean {
+  #hasTimeLimit({ data }: Job<Task>): boolean {
     return this.#options.get(data.value)?.timeLimitMs !== undefined;
   }
 
@@ -207,7 +207,7 @@ class Programs {
     await deadLetters.close();
   }
 
-  async #perform(actor: Actor, job: ResumableJob<Task>): Promise<void> {
+  async #perform(actor: Actor, job: Job<Task>): Promise<void> {
     const run = this.#run;
     this.#updates.onStart(job);
     if (actor.chance(0.3)) {

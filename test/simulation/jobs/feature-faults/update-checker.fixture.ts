@@ -2,7 +2,7 @@
  * J-UPDATE: only the run that has a job's claim changes its data. An update that resolves was
  * stored, none is undone, and each run gets the latest.
  */
-import type { ResumableJob } from 'zookeeper-recipes-ts';
+import type { Job } from 'zookeeper-recipes-ts';
 import type { RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import type { Task } from '../job-checker.fixture.ts';
 import type { QueueTree } from './queue-tree.fixture.ts';
@@ -30,14 +30,14 @@ export class UpdateChecker {
     });
   }
 
-  onStart({ id, token, data, attempt }: ResumableJob<Task>): void {
+  onStart({ id, token, data, attempt }: Job<Task>): void {
     const saved = this.#atStart.get(`${id} ${token}`);
     if (data.saved !== saved) this.#run.violation(`J-UPDATE: ${id} starts with ${data.saved}, and not ${saved}`);
     if (saved !== undefined) this.#run.mark(attempt > 1 ? 'resumed after a failure' : 'resumed in its first attempt');
   }
 
   /** @param padding changes the size that the job's ticket must tell */
-  async update(job: ResumableJob<Task>, padding: number): Promise<void> {
+  async update(job: Job<Task>, padding: number): Promise<void> {
     const saved = `${job.token} ${++this.#count}${' '.repeat(padding)}`;
     await job.update({ ...job.data, saved }).catch((error) => {
       this.#run.mark(`update rejected: ${error.code}`);

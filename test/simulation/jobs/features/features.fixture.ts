@@ -2,7 +2,7 @@
 
 import { expect } from 'vitest';
 import { CuratorFramework, Permission, RetryNTimes } from 'zookeeper-client-ts';
-import type { JobLimits, JobOptions, JobQueue, JobQueueOptions, ResumableJob, WorkOptions } from 'zookeeper-recipes-ts';
+import type { Job, JobLimits, JobOptions, JobQueue, JobQueueOptions, WorkOptions } from 'zookeeper-recipes-ts';
 import type { ConnectedOptions } from '../../../support/recipes/clients.fixture.ts';
 import { newJobs, treeAt, withJobs } from '../jobs.fixture.ts';
 
@@ -14,7 +14,7 @@ export const EXTRAS = '/jobs/layout-2';
 
 export interface Run {
   readonly id: string;
-  readonly job: ResumableJob<string>;
+  readonly job: Job<string>;
   /** By the servers' clock. */
   readonly at: number;
   finish(result: unknown): void;
@@ -30,7 +30,7 @@ export async function withFeatures(options: JobQueueOptions<string> = {}, client
   const now = () => run.other.clock.wallTime();
   /** In the order of their starts. */
   const runs: Run[] = [];
-  const handler = (job: ResumableJob<string>) =>
+  const handler = (job: Job<string>) =>
     new Promise((finish, fail) => {
       runs.push({ id: job.id, job, at: now(), finish, fail });
       if (job.data === 'fail') fail(new Error('planned'));

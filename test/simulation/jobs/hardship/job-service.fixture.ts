@@ -3,11 +3,11 @@ import { hasCode, isRetryable } from 'zookeeper-client-ts';
 import { getOrCreate } from 'zookeeper-client-ts/internal';
 import {
   type AddedJob,
+  type Job,
   type JobOptions,
   JobQueue,
   type JobQueueOptions,
   OwnershipLostError,
-  type ResumableJob,
   type WorkOptions,
 } from 'zookeeper-recipes-ts';
 import type { Activity, Wait } from '../../../support/simulator/harm/harm.ts';
@@ -25,10 +25,10 @@ export interface JobServiceOptions extends JobCheckerOptions {
   readonly expects?: (error: unknown, actor: Actor) => boolean;
   readonly hasFollowUp?: (value: string) => boolean;
   /** Two attempts with the same name are a repeat. Default: the job's value. */
-  readonly nameOf?: (actor: Actor, job: ResumableJob<Task>) => string;
+  readonly nameOf?: (actor: Actor, job: Job<Task>) => string;
   readonly onStart?: (attempt: Attempt) => void;
   /** Whether the program has given the job's signal a reason to fire. */
-  readonly mayAbort?: (job: ResumableJob<Task>) => boolean;
+  readonly mayAbort?: (job: Job<Task>) => boolean;
   /** Whether several jobs of one key may run at once. */
   readonly sharesKeys?: boolean;
   readonly isPaused?: () => boolean;
@@ -36,7 +36,7 @@ export interface JobServiceOptions extends JobCheckerOptions {
 
 export interface Attempt {
   readonly actor: Actor;
-  readonly job: ResumableJob<Task>;
+  readonly job: Job<Task>;
   readonly activity: Activity;
   /** It may be aborted and repeated, also while it still runs. */
   isExcused: boolean;
@@ -48,8 +48,7 @@ export class Planned extends Error {
 }
 
 /** The jobs of a schedule share their data. */
-export const valueOfJob = ({ id, data, schedule }: ResumableJob<Task>): string =>
-  schedule === undefined ? data.value : id;
+export const valueOfJob = ({ id, data, schedule }: Job<Task>): string => (schedule === undefined ? data.value : id);
 
 export class JobService {
   readonly path: string;
@@ -133,8 +132,8 @@ export class JobService {
   async work(
     actor: Actor,
     queue: Queue,
-    options: WorkOptions<number | number[]>,
-    body: (job: ResumableJob<Task>) => Promise<unknown>,
+    options: WorkOptions,
+    body: (job: Job<Task>) => Promise<unknown>,
     isOver = () => this.isOver,
   ): Promise<void> {
     const stop = queue.work((job) => this.#perform(actor, queue, job, body), options);
@@ -179,12 +178,7 @@ export class JobService {
     }
   }
 
-  async #perform(
-    actor: Actor,
-    queue: Queue,
-    job: ResumableJob<Task>,
-    body: (job: ResumableJob<Task>) => Promise<unknown>,
-  ) {
+  async #perform(actor: Actor, queue: Queue, job: Job<Task>, body: (job: Job<Task>) => Promise<unknown>) {
     const run = this.#run;
     const { nameOf, hasFollowUp, onStart, mayAbort } = this.#options;
     const { key } = job.data;
