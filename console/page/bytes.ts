@@ -8,6 +8,17 @@ export const toBase64 = (bytes: Uint8Array): string =>
 
 export const toText = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
 
+/** The text of a chosen file, without a byte order mark. */
+export function fileText(bytes: Uint8Array): string {
+  try {
+    // UTF-16 has a zero byte beside each ASCII character.
+    if (!bytes.includes(0)) return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+  } catch {
+    // Each browser has its own message, and none has the remedy.
+  }
+  throw new Error('The file is not UTF-8. Save it as UTF-8, not as UTF-16 or Latin-1.');
+}
+
 export const isBinary = (text: string): boolean => /[^\P{Cc}\t\r\n]|\uFFFD/u.test(text);
 
 export const toHex = (bytes: Uint8Array): string =>

@@ -78,7 +78,6 @@ export {
 } from './path.ts';
 export { printable } from './printable.ts';
 export { holdProcess, letGo, setHoldsProcess } from './process-hold.ts';
-export { type ConfigText, decodeConfig } from './properties/encoding.ts';
 export { propertiesOfJvmFlags } from './properties/jvm-flags.ts';
 export {
   type LogicalLine,
@@ -148,6 +147,7 @@ export {
   toServerMechanism,
 } from './sasl/options.ts';
 export { areSimilar } from './similar-names.ts';
+export { decodeText, isMisread, NOT_UTF8 } from './text.ts';
 export { codeOf, errorsIn, isError, toError } from './thrown.ts';
 export {
   AddWatchMode,

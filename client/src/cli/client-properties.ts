@@ -1,12 +1,6 @@
 /** The Java client's properties: `-Dname=value` in `CLIENT_JVMFLAGS` and `JVMFLAGS`, and the file of `-client-configuration`, which wins. */
 import { readFileSync } from 'node:fs';
-import {
-  decodeConfig,
-  PropertySyntaxError,
-  propertiesOfJvmFlags,
-  readProperties,
-  toError,
-} from 'zookeeper-protocol-ts';
+import { decodeText, PropertySyntaxError, propertiesOfJvmFlags, readProperties, toError } from 'zookeeper-protocol-ts';
 import { linesWithLoneBackslash } from 'zookeeper-protocol-ts/internal';
 import { CommandError } from './commands/command-error.ts';
 
@@ -61,7 +55,7 @@ export class ClientProperties {
 /** @throws CommandError */
 export function readText(setting: string, file: string): string {
   try {
-    return decodeConfig(readFileSync(file)).text;
+    return decodeText(readFileSync(file));
   } catch (error) {
     throw new CommandError(`${setting}: ${file}: ${toError(error).message}`);
   }

@@ -1,26 +1,33 @@
-/**
- * Lines that come through a pipe or out of a file: in UTF-8, or in UTF-16 with a byte order mark, as some editors and
- * shells write them.
- */
+/** Lines of UTF-8 that come through a pipe or out of a file. */
+import { isUtf8 } from 'node:buffer';
 import type { Readable } from 'node:stream';
-import { TextDecoder } from 'node:util';
-import { toError } from 'zookeeper-protocol-ts';
+import { decodeText, NOT_UTF8, toError } from 'zookeeper-protocol-ts';
 import { CommandError } from './commands/command-error.ts';
 
 /**
- * As Java reads lines: `\n`, `\r` and `\r\n` end one, and the last one may lack its end. Ends early when `signal` is
- * aborted.
- * @throws CommandError if the input can't be read
+ * Ends early when `signal` is aborted.
+ * @throws CommandError if the input can't be read, or at the first line that is not UTF-8
  */
 export async function* pipedLines(input: Readable, signal: AbortSignal): AsyncGenerator<string> {
-  const decoder = new MarkedDecoder();
+  let number = 0;
+  for await (const line of undecodedLines(input, signal)) {
+    number++;
+    // This checks the bytes, because a znode's data may have a real U+FFFD.
+    const bytes = Buffer.from(line, 'latin1');
+    if (!isUtf8(bytes) || bytes.includes(0)) throw new CommandError(`standard input, line ${number}: ${NOT_UTF8}`);
+    yield decodeText(bytes);
+  }
+}
+
+/** One character for each byte. As in Java, `\n`, `\r` and `\r\n` end a line, and the last one may lack its end. */
+async function* undecodedLines(input: Readable, signal: AbortSignal): AsyncGenerator<string> {
   let rest = '';
   const stop = () => input.destroy();
   if (signal.aborted) return;
   signal.addEventListener('abort', stop, { once: true });
   try {
-    for await (const bytes of input) {
-      const lines = (rest + decoder.decode(bytes)).split(/\r\n|\n|\r(?!$)/);
+    for await (const chunk of input.setEncoding('latin1')) {
+      const lines = (rest + chunk).split(/\r\n|\n|\r(?!$)/);
       rest = lines.pop() ?? '';
       yield* lines;
     }
@@ -31,32 +38,6 @@ export async function* pipedLines(input: Readable, signal: AbortSignal): AsyncGe
   } finally {
     signal.removeEventListener('abort', stop);
   }
-  const last = (rest + decoder.end()).replace(/\r$/, '');
+  const last = rest.replace(/\r$/, '');
   if (last !== '') yield last;
 }
-
-/** Decodes text according to its byte order mark, and removes the mark. The default is UTF-8. */
-class MarkedDecoder {
-  #decoder: TextDecoder | undefined;
-  /** The first bytes, kept until it is clear whether they are a byte order mark. */
-  #first = Buffer.alloc(0);
-
-  decode(bytes: Uint8Array | string): string {
-    const chunk = Buffer.from(bytes);
-    if (this.#decoder !== undefined) return this.#decoder.decode(chunk, { stream: true });
-    this.#first = Buffer.concat([this.#first, chunk]);
-    if (this.#first.length === 1 && MARK_STARTS.has(this.#first[0])) return '';
-    this.#decoder = new TextDecoder(ENCODINGS.get(this.#first.toString('hex', 0, 2)) ?? 'utf-8');
-    return this.#decoder.decode(this.#first, { stream: true });
-  }
-
-  end(): string {
-    return (this.#decoder ?? new TextDecoder()).decode(this.#decoder === undefined ? this.#first : undefined);
-  }
-}
-
-const ENCODINGS: ReadonlyMap<string, string> = new Map([
-  ['fffe', 'utf-16le'],
-  ['feff', 'utf-16be'],
-]);
-const MARK_STARTS: ReadonlySet<number | undefined> = new Set([0xff, 0xfe]);

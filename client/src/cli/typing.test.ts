@@ -26,6 +26,19 @@ describe('lines from a pipe', () => {
     expect(test.shell.isOver).toBe(false);
   });
 
+  it('may be cut inside a character', async () => {
+    const test = await new ShellUnderTest().connected();
+    const input = new PassThrough();
+    const reading = runLines(test.shell, input, NEVER);
+    for (const byte of Buffer.from('\ufeffls /\r\ncreate /b "à\u2028李"')) {
+      input.write(Buffer.of(byte));
+      await test.server.clock.settle();
+    }
+    input.end();
+    await ended(test, reading);
+    expect(test.server.dataOf('/b')).toBe('à\u2028李');
+  });
+
   it('end with quit, though the pipe is still open', async () => {
     const test = await new ShellUnderTest({ paths: ['/a'] }).connected();
     const input = new PassThrough();
@@ -67,6 +80,18 @@ describe('a terminal', () => {
     expect(shown).toContain('[a]\n');
     expect(shown).toContain('[zk: zk1:2181(CONNECTED) 1] ');
     expect(terminal.test.error.take()).toEqual(['Node does not exist: /none']);
+    await terminal.type('\x04');
+    await terminal.ended();
+  });
+
+  it('refuses a line that is not UTF-8', async () => {
+    const terminal = await TerminalUnderTest.open();
+    terminal.input.write(Buffer.from('create /b é', 'latin1'));
+    await terminal.type('\r', 'get /b\r');
+    expect(terminal.test.error.take()).toEqual([
+      'the line is not UTF-8: set the terminal to UTF-8',
+      'Node does not exist: /b',
+    ]);
     await terminal.type('\x04');
     await terminal.ended();
   });

@@ -3,6 +3,8 @@
  * is printed while the user types, the prompt is redrawn below it.
  */
 import type { Readable } from 'node:stream';
+import { isMisread } from 'zookeeper-protocol-ts';
+import { CommandError } from './commands/command-error.ts';
 import { complete } from './completion.ts';
 import type { HistoryFile } from './history-file.ts';
 import { LineEditor, type Terminal } from './line-editor.ts';
@@ -50,7 +52,8 @@ export async function readCommands(
       const line = await editor.read(shell.prompt);
       if (line === undefined) return;
       history.add(line);
-      await shell.execute(line);
+      if (isMisread(line)) shell.fail(new CommandError('the line is not UTF-8: set the terminal to UTF-8'));
+      else await shell.execute(line);
     }
   } finally {
     signal.removeEventListener('abort', stop);

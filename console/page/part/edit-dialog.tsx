@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Edit, Value } from '../../src/api.ts';
-import { fromBase64, fromHex, indentJson, isBinary, toBase64, toHex, toText } from '../bytes.ts';
+import { fileText, fromBase64, fromHex, indentJson, isBinary, toBase64, toHex, toText } from '../bytes.ts';
 import { call } from '../call.ts';
 import { go, parentOf } from '../route.ts';
 import { Confirmation } from './confirmation.tsx';
@@ -157,7 +157,7 @@ async function toEdit(intent: Intent, form: FormData): Promise<Edit> {
       return {
         kind: 'import',
         path: String(form.get('path')),
-        file: await new Response(form.get('file')).text(),
+        file: fileText(new Uint8Array(await new Response(form.get('file')).arrayBuffer())),
         overwrites: form.has('overwrites'),
       };
   }

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { parseArgs } from 'node:util';
 import { readClientConfiguration, VERSION } from 'zookeeper-client-ts/tools';
 import { messageOf } from '../wording.ts';
-import { readPassword, readSettingFile, SettingError } from './settings.ts';
+import { readPassword, readPemFile, SettingError } from './settings.ts';
 import { type ConsoleOptions, type RunningConsole, startConsole } from './start-console.ts';
 
 const DEFAULT_PORT = 2180;
@@ -94,8 +94,7 @@ async function toOptions({ values, positionals }: ReturnType<typeof parse>): Pro
     allowsHttp: values['allow-http'] ?? process.env.ZKCONSOLE_ALLOW_HTTP === 'true',
     basePath: values['base-path'],
     publicUrl: values['public-url'],
-    https:
-      cert && key ? { cert: readSettingFile('--tls-cert', cert), key: readSettingFile('--tls-key', key) } : undefined,
+    https: cert && key ? { cert: readPemFile('--tls-cert', cert), key: readPemFile('--tls-key', key) } : undefined,
     password: readPassword(process.env, values['password-file']),
     needsSaslLogin: values['sasl-login'],
   };

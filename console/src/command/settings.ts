@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { decodeText, isMisread, NOT_UTF8 } from 'zookeeper-client-ts/tools';
 import { problemOfPath } from '../fields.ts';
 import { messageOf } from '../wording.ts';
 
@@ -8,21 +9,27 @@ export class SettingError extends Error {
   readonly code = 'CONSOLE_SETTING';
 }
 
-export function readSettingFile(setting: string, file: string): string {
+function readSettingFile(setting: string, file: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return decodeText(readFileSync(file));
   } catch (error) {
     throw new SettingError(`${setting}: ${messageOf(error)}`, { cause: error });
   }
 }
 
+/** The text around the blocks is a comment, and may hold any bytes. */
+export function readPemFile(setting: string, file: string): string {
+  const text = readSettingFile(setting, file);
+  if (isMisread(text) && !text.includes('-----BEGIN ')) throw new SettingError(`${setting}: ${file}: ${NOT_UTF8}`);
+  return text;
+}
+
 /** There is no flag for the password itself, because every user of a machine can read command lines. */
 export function readPassword(env: NodeJS.ProcessEnv, file = env.ZKCONSOLE_PASSWORD_FILE): string | undefined {
-  const password =
-    file === undefined
-      ? env.ZKCONSOLE_PASSWORD
-      : readSettingFile('the password file', file).replace(/^\uFEFF|[\r\n]+$/g, '');
-  return checkPassword(file ?? 'ZKCONSOLE_PASSWORD', password);
+  if (file === undefined) return checkPassword('ZKCONSOLE_PASSWORD', env.ZKCONSOLE_PASSWORD);
+  const text = readSettingFile('the password file', file);
+  if (isMisread(text)) throw new SettingError(`${file}: ${NOT_UTF8}`);
+  return checkPassword(file, text.replace(/[\r\n]+$/, ''));
 }
 
 export function checkPassword(setting: string, password: string | undefined): string | undefined {

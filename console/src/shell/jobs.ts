@@ -1,6 +1,7 @@
 /** `zkcli jobs`: shows and controls a `JobQueue`, through its public methods. It never creates a queue. */
 import { isUtf8 } from 'node:buffer';
 import { hasCode } from 'zookeeper-client-ts';
+import { decodeText, NOT_UTF8 } from 'zookeeper-client-ts/tools';
 import {
   type Answer,
   type Arguments,
@@ -168,20 +169,24 @@ const countAnswer = (path: string, done: string, count: number): Answer => ({
 });
 
 /** Workers read JSON unless they have a serializer, so a typing mistake must not become a job. */
-async function dataToAdd({ words: [word], flags }: Arguments, { readInput }: ClientAccess): Promise<Buffer> {
+export async function dataToAdd(
+  { words: [word], flags }: Arguments,
+  { readInput }: Pick<ClientAccess, 'readInput'>,
+): Promise<Buffer> {
   const file = flags.get('file');
   if ((file === undefined) === (word === undefined)) throw new CommandError('add takes either the data or -file');
   const data = file === undefined ? Buffer.from(word ?? '') : await readData(file, readInput);
   if (flags.has('bytes')) return data;
   const refusal = (why: string) =>
     new CommandError(`the data is not JSON (${printable(why)}). To add it as it is, pass -bytes`);
-  if (!isUtf8(data)) throw refusal('it is not UTF-8');
+  if (!isUtf8(data) || data.includes(0)) throw refusal(`${file === '-' ? 'standard input' : file}: ${NOT_UTF8}`);
+  const text = decodeText(data);
   try {
-    JSON.parse(data.toString());
+    JSON.parse(text);
   } catch (error) {
     throw refusal(messageOf(error));
   }
-  return data;
+  return Buffer.from(text);
 }
 
 function toState<State extends JobState>(word: string, states: readonly State[]): State {

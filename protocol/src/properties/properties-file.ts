@@ -4,6 +4,7 @@
  * the next character (`\t`, `\n`, `\r`, `\f`, `\u0041`).
  */
 import { shareClasses } from '../copies.ts';
+import { isMisread, NOT_UTF8 } from '../text.ts';
 
 /** One key with its value. */
 export interface Property {
@@ -14,7 +15,7 @@ export interface Property {
   readonly line: number;
 }
 
-/** A syntax error: `\u` without four hex digits. */
+/** A syntax error: `\u` without four hex digits, or a line that was not UTF-8. */
 export class PropertySyntaxError extends Error {
   override readonly name = 'PropertySyntaxError';
   readonly line: number;
@@ -35,6 +36,7 @@ export function readProperties(text: string): Property[] {
   const properties: Property[] = [];
   for (const { logical, line } of logicalLines(text)) {
     if (logical === '' || isComment(logical)) continue;
+    if (isMisread(logical)) throw new PropertySyntaxError(line, NOT_UTF8);
     const { key, value } = split(logical);
     properties.push({ key: withoutEscapes(key, line).trim(), value: trimmed(withoutEscapes(value, line)), line });
   }

@@ -3,6 +3,7 @@
  * never quotes what it found, which may be a part of a password.
  */
 import { shareClasses } from '../copies.ts';
+import { isMisread, NOT_UTF8 } from '../text.ts';
 import type { GssapiOptions, GssProvider } from './gssapi.ts';
 import type { SaslAccounts, SaslCredentials } from './options.ts';
 
@@ -79,9 +80,12 @@ function readModule(tokens: Tokens, properties: ReadonlyMap<string, string> | un
   return { module, flag, options: Object.fromEntries(options), place };
 }
 
-/** Blanks and comments; a string, which a line break ends too; a word; any other character. */
+/**
+ * Blanks and comments; a string, which a line break ends too; a word; any other character. Unlike in Java, U+FEFF is a
+ * blank, and U+0000 is none: it would hide a file in UTF-16.
+ */
 const TOKEN =
-  /([\0- ]+|\/\*[\s\S]*?(?:\*\/|$)|\/[^\r\n]*)|"((?:[^"\\\r\n]|\\[\s\S])*)"?|([A-Za-z_$*\u00a0-\uffff][\w$*.\u00a0-\uffff-]*)|[\s\S]/g;
+  /((?:(?!\0)[\0- \ufeff])+|\/\*[\s\S]*?(?:\*\/|$)|\/(?!\0)[^\r\n]*)|"((?:[^"\\\r\n]|\\[\s\S])*)"?|([A-Za-z_$*\u00a0-\uffff][\w$*.\u00a0-\uffff-]*)|[\s\S]/g;
 const ESCAPES: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
 const unescaped = (text: string): string =>
@@ -97,8 +101,8 @@ class Tokens {
   constructor(text: string, file: string) {
     this.#file = file;
     let line = 1;
-    // Java takes a byte order mark for a part of the first name, and then runs without that section.
-    for (const [source, blank, quoted, word] of text.replace(/^\ufeff/, '').matchAll(TOKEN)) {
+    for (const [source, blank, quoted, word] of text.matchAll(TOKEN)) {
+      if (blank === undefined && isMisread(source)) throw new JaasError(`${file}:${line}: ${NOT_UTF8}`);
       if (blank === undefined)
         this.#tokens.push({ source, text: quoted === undefined ? word : unescaped(quoted), line });
       line += source.match(/\r\n?|\n/g)?.length ?? 0;

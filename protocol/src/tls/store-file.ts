@@ -1,6 +1,7 @@
 /** Reads the key stores and trust stores that `ssl.*` settings name, and returns their contents as PEM for Node's TLS. */
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { decodeText, isMisread, NOT_UTF8 } from '../text.ts';
 import { toError } from '../thrown.ts';
 import { readJks } from './jks.ts';
 import { readPem } from './pem.ts';
@@ -108,6 +109,7 @@ function chooseFormat(file: StorePart, bytes: Buffer): Format {
   if (found === 'JCEKS') throw refusal(file, `JCEKS is not supported; ${CONVERT}`);
   if (type === undefined) throw refusal(file, `the suffix names no type, so set ${file.setting}.type; ${looks}`);
   if (!(type in READERS)) throw refusal(file, `${file.setting}.type ${type} is not PEM, PKCS12 or JKS; ${CONVERT}`);
+  if (type === 'PEM' && found === undefined && isMisread(decodeText(bytes))) throw refusal(file, NOT_UTF8);
   // Java reads JKS and PKCS12 under either type. Since Java 9, keytool writes PKCS12 into files named .jks.
   if (found === undefined || (found === 'PEM') !== (type === 'PEM')) {
     const remedy = file.keyLocation ? `${file.setting}.keyLocation needs two PEM files` : `check ${file.setting}.type`;
@@ -126,8 +128,9 @@ function recognize(bytes: Buffer): Format | 'JCEKS' | undefined {
 
 function readPassword({ setting, password = '', passwordPath }: StoreFile): string {
   if (!passwordPath) return password;
-  // TextDecoder drops a byte-order mark.
-  return new TextDecoder().decode(readFile(`${setting}.passwordPath`, passwordPath)).replace(/\r?\n$/, '');
+  const text = decodeText(readFile(`${setting}.passwordPath`, passwordPath));
+  if (isMisread(text)) throw new TlsSettingError(`${setting}.passwordPath: ${passwordPath}: ${NOT_UTF8}`);
+  return text.replace(/\r?\n$/, '');
 }
 
 function describeWrongPassword({ setting, passwordPath }: StoreFile, password: string): string {

@@ -10,13 +10,13 @@ import type { Setting } from './settings.ts';
 const FOLDER_KEY = /^data(Log)?Dir$/;
 const FILE_KEY = /^dynamicConfigFile$|Store\.(location|keyLocation|passwordPath)$|^sasl\.gssProvider$/;
 
-/** @param pathOf the file or folder that the server uses for a setting */
-export const backslashWarnings = (settings: readonly Setting[], pathOf: (setting: Setting) => string): string[] =>
+/** @param resolve makes a path absolute */
+export const backslashWarnings = (settings: readonly Setting[], resolve: (path: string) => string): string[] =>
   settings.flatMap((setting) => {
     const { key, place, hasLoneBackslash } = setting;
     const isFolder = FOLDER_KEY.test(key);
     if (!hasLoneBackslash || !(isFolder || FILE_KEY.test(key))) return [];
-    const path = printable(pathOf(setting));
+    const path = printable(resolve(setting.value));
     const used = isFolder ? `the folder ${path} is used` : `this means the file ${path}`;
     const ofData = isFolder ? '. If it holds data, first stop the server and move the data' : '';
     return `${place}: ${key}: a single backslash is an escape, as in Apache ZooKeeper, so ${used}: ${BACKSLASH_REMEDY}${ofData}`;

@@ -45,11 +45,7 @@ export interface ZooCfgOptions extends SaslSources {
   readonly readMyid?: (dataDir: string) => string;
   /** Reads the file that `dynamicConfigFile` names. Without this function such a file is refused. */
   readonly readDynamicConfig?: (file: string) => string;
-  /** Resolves the value of `dataDir` or `dataLogDir` to a folder. Default: the value itself. */
-  readonly chooseFolder?: (key: FolderKey, name: string) => { readonly folder: string; readonly warning?: string };
 }
-
-export type FolderKey = 'dataDir' | 'dataLogDir';
 
 export interface ParsedZooCfg {
   readonly config: ServerConfig;
@@ -77,17 +73,12 @@ export interface CommandSources {
  */
 export function parseZooCfg(text: string, options: ZooCfgOptions, sources: CommandSources = {}): ParsedZooCfg {
   const { settings = settingsOfFile(text, options.file), resolve = (path) => path } = sources;
+  const ofBackslashes = backslashWarnings(settings, resolve);
   try {
     const parsed = parseSettings(text, options, { ...sources, settings });
-    const pathOf = ({ key, value }: Setting): string =>
-      resolve(key === 'dataDir' || key === 'dataLogDir' ? parsed.config[key] : value);
-    return { ...parsed, warnings: [...backslashWarnings(settings, pathOf), ...parsed.warnings] };
+    return { ...parsed, warnings: [...ofBackslashes, ...parsed.warnings] };
   } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    throw withWarnings(
-      error,
-      backslashWarnings(settings, ({ value }) => resolve(value)),
-    );
+    throw error instanceof ConfigError ? withWarnings(error, ofBackslashes) : error;
   }
 }
 
@@ -112,7 +103,8 @@ function parseSettings(
     isSaslSetting(setting) || sslFamilyOf(setting) ? [] : apply(setting, draft, whyUnread),
   );
   if (others.some(isEnsembleProvider)) draft.ensembleNames ??= [];
-  const { dataDir, dataLogDir } = foldersOf(draft, options, { at, remarks });
+  if (draft.dataDir === undefined) throw new ConfigError(`${file}: dataDir is not set`);
+  const { dataDir, dataLogDir = dataDir } = draft;
 
   const { reconfigEnabled = false } = draft;
   // After an ensemble has shrunk to one voter, each of its servers would otherwise start as a standalone server.
@@ -229,21 +221,6 @@ interface Surroundings {
   readonly at: (key: string) => Place;
   /** Collects the warnings. */
   readonly remarks: Remark[];
-}
-
-function foldersOf(
-  draft: ConfigDraft,
-  { file, chooseFolder = (_, name) => ({ folder: name }) }: ZooCfgOptions,
-  { at, remarks }: Surroundings,
-): { readonly dataDir: string; readonly dataLogDir: string } {
-  const choose = (key: FolderKey, name: string): string => {
-    const { folder, warning } = chooseFolder(key, name);
-    if (warning !== undefined) remarks.push({ setting: at(key), what: warning });
-    return folder;
-  };
-  if (draft.dataDir === undefined) throw new ConfigError(`${file}: dataDir is not set`);
-  const dataDir = choose('dataDir', draft.dataDir);
-  return { dataDir, dataLogDir: draft.dataLogDir === undefined ? dataDir : choose('dataLogDir', draft.dataLogDir) };
 }
 
 function requireOfMember(draft: ConfigDraft, id: ServerId | undefined, at: Surroundings['at']): void {

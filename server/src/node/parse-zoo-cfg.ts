@@ -10,7 +10,6 @@ const OPTIONS = new Set<keyof ZooCfgOptions>([
   'properties',
   'readMyid',
   'readDynamicConfig',
-  'chooseFolder',
   'readJaasFile',
   'gssProvider',
 ]);

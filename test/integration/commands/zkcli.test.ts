@@ -193,12 +193,16 @@ describe('for scripts, zkcli', () => {
     await client.delete('/long-chroot');
   });
 
-  it('takes commands in the encodings that editors and shells write', async () => {
-    const lines = 'create /größe x\r\nget /größe';
-    const marked = [Buffer.from(`\ufeff${lines}`), Buffer.from(`\ufeff${lines}`, 'utf16le')];
-    for (const input of marked) {
-      expect(await bytes(input, '--raw')).toEqual({ code: 0, out: Buffer.from('x\n'), err: expect.any(String) });
-    }
+  it('takes commands in UTF-8, and stops at the first line that is not', async () => {
+    const good = Buffer.from('\ufeffcreate /größe \ufffd\r\nget /größe\n');
+    const bad = Buffer.from('create /latin é\ncreate /later\n', 'latin1');
+    expect(await bytes(Buffer.concat([good, bad]), '--raw')).toEqual({
+      code: 1,
+      out: expect.toSatisfy((out: Buffer) => String(out).endsWith('\ufffd\n')),
+      err: expect.stringContaining('standard input, line 3: the text is not UTF-8: save the file as UTF-8'),
+    });
+    await using client = await connect(server.connectString);
+    expect([await client.checkExists('/latin'), await client.checkExists('/later')]).toEqual([undefined, undefined]);
   });
 
   it('tries every host', async () => {

@@ -163,9 +163,16 @@ describe.skipIf(hasNoBrowser)('the page', () => {
     await confirm('This deletes /app and two znodes below it.', 'Delete');
     expect(await client.checkExists('/app')).toBeUndefined();
     await press(page, 'Import');
-    await dialog.getByLabel('Exported file').setInputFiles({ name: 'app.json', mimeType: 'application/json', buffer });
     await dialog.getByLabel('Path').fill('/copy');
-    await press(dialog, 'Review');
+    const review = async (saved: Buffer) => {
+      await dialog
+        .getByLabel('Exported file')
+        .setInputFiles({ name: 'app.json', mimeType: 'application/json', buffer: saved });
+      await press(dialog, 'Review');
+    };
+    await review(Buffer.from(String(buffer), 'latin1'));
+    await shows(dialog, 'The file is not UTF-8. Save it as UTF-8');
+    await review(Buffer.from(`\ufeff${buffer}`));
     await confirm('This creates two znodes at /copy', 'Import');
     expect(String((await client.getData('/copy')).data)).toBe('ä\r\nb');
     expect([...(await client.getData('/copy/bytes')).data]).toEqual([0, 200]);

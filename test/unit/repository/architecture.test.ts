@@ -95,7 +95,7 @@ const machine = [
 const layers: Record<PackageName, readonly string[]> = {
   protocol: [
     'names-by-number version',
-    'copies der create-mode error-code ids json lease-promise misread-flag op-code printable process-hold similar-names thrown watch-event',
+    'copies der create-mode error-code ids json lease-promise misread-flag op-code printable process-hold similar-names text thrown watch-event',
     'marshalling-error path properties sasl test-time',
     'asn1 jute',
     'codec framing',

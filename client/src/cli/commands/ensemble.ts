@@ -1,5 +1,6 @@
 /** The commands about the ensemble: `config`, `reconfig`. */
 import { readFile } from 'node:fs/promises';
+import { decodeText, isMisread, NOT_UTF8 } from 'zookeeper-protocol-ts';
 import { toHostList } from '../../ensemble/ensemble-config.ts';
 import type { ZooKeeper } from '../../zookeeper/zookeeper.ts';
 import type { Commands } from './command.ts';
@@ -82,12 +83,17 @@ function toConfigVersion(text: string | undefined): bigint | undefined {
 }
 
 /** The lines of a dynamic configuration file that say who belongs to the ensemble, and with what weight. */
-async function readMembers(file: string): Promise<string[]> {
-  const text = await readFile(file, 'utf8').catch((cause: Error) => {
+export async function readMembers(file: string): Promise<string[]> {
+  const bytes = await readFile(file).catch((cause: Error) => {
     throw new CommandError(`Error processing ${file}: ${cause.message}`);
   });
-  const lines = text.split('\n').map((line) => line.trim());
+  const lines = decodeText(bytes)
+    .split('\n')
+    .map((line) => line.trim());
   const members = lines.filter((line) => line !== '' && !/^[#!]/.test(line) && !line.startsWith('version='));
+  const misread = members.find(isMisread);
+  if (misread !== undefined)
+    throw new CommandError(`Error processing ${file}:${lines.indexOf(misread) + 1}: ${NOT_UTF8}`);
   const wrong = members.find((line) => !/^(server|group|weight)\.\d+\s*=\s*\S/.test(line));
   if (wrong !== undefined) throw new CommandError(`Error processing ${file}: no member of an ensemble: ${wrong}`);
   if (members.length === 0) throw new CommandError(`Error processing ${file}: it names no member of an ensemble`);

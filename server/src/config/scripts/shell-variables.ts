@@ -184,7 +184,7 @@ const rest = (script: string, file: string, line: number) => ({
     .split(/\r\n?|\n/)
     .slice(line)
     .join('\n')
-    .replace(/^\s*#.*/gm, ''),
+    .replace(/^\s*#[^\n]*/gm, ''),
   place: `${file}:${line}`,
 });
 

@@ -1,4 +1,5 @@
 /** Cuts a shell script into words and operators (POSIX, "Token Recognition"). It runs nothing. */
+import { isMisread, NOT_UTF8 } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../config.ts';
 
 /** Stands for text that only a shell could compute, and that stays within its word: a host name, a number. */
@@ -55,7 +56,7 @@ class Scanner {
     const tokens: Token[] = [];
     while (this.#at < this.#text.length) {
       const start = this.#at;
-      if (this.#take(/([^\S\n]|\\\n)+|#.*/y) === undefined) {
+      if (this.#take(/([^\S\n]|\\\n)+|#[^\n]*/y) === undefined) {
         const text = this.#take(/&&|\|\||\(\s*\)|[;|()\n]|&(?!>)/y);
         tokens.push(text === undefined ? this.#word() : { kind: 'operator', text });
       }
@@ -81,15 +82,20 @@ class Scanner {
   #piece({ isQuoted }: { readonly isQuoted: boolean }): Part[] {
     if (this.#take(/\\\n/y)) return [];
     const escaped = this.#take(isQuoted ? /\\[$`"\\]/y : /\\./y);
-    if (escaped !== undefined) return [escaped.slice(1)];
+    if (escaped !== undefined) return [this.#literal(escaped.slice(1))];
     if (this.#take(/"/y)) return this.#until('"', { isQuoted: true });
     if (!isQuoted && this.#take(/\$'(\\.|[^'\\])*'/y)) return [ANY_TEXT];
-    if (!isQuoted && this.#take(/'/y)) return [this.#enclosed("'", "'")];
+    if (!isQuoted && this.#take(/'/y)) return [this.#literal(this.#enclosed("'", "'"))];
     if (this.#take(/`/y)) return [outputOf(this.#enclosed('`', '`'))];
     if (this.#take(/\$\(/y)) return [outputOf(this.#enclosed('(', ')'))];
     if (this.#take(/\$\{/y)) return [this.#braced({ isQuoted })];
     const name = this.#take(/\$([A-Za-z_]\w*|[\d@*#?$!])/y)?.slice(1);
-    return [name === undefined ? (this.#take(/[\w.,:=/-]+|[<>]&|[\s\S]/y) ?? '') : { name }];
+    return [name === undefined ? this.#literal(this.#take(/[\w.,:=/-]+|[<>]&|[\s\S]/y) ?? '') : { name }];
+  }
+
+  #literal(text: string): string {
+    if (isMisread(text)) throw this.#error(NOT_UTF8);
+    return text;
   }
 
   #braced(quoting: { readonly isQuoted: boolean }): Part {

@@ -73,7 +73,8 @@ export function readJavaFlags({ folders, environment, read }: StartScriptsOption
       throw new ConfigError(`${placeOf(shell, 'ZOOCFGDIR')}: only a shell could work out ZOOCFGDIR: write its path`);
     const file = `${folder}/${name}`;
     const script = read(file);
-    if (script === undefined || (name === OF_DEBIAN.file && !OF_DEBIAN.mark.test(script))) return;
+    // Zero bytes must not hide the mark: a script in UTF-16 is an error.
+    if (script === undefined || (name === OF_DEBIAN.file && !OF_DEBIAN.mark.test(script.replaceAll('\0', '')))) return;
     if (name === OF_DEBIAN.file) names.splice(names.indexOf('SERVER_JVMFLAGS'), 0, OF_DEBIAN.variable);
     shell.include(file, script);
   };

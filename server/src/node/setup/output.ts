@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { decodeConfig, toError } from 'zookeeper-protocol-ts';
+import { decodeText, isMisread, NOT_UTF8, toError } from 'zookeeper-protocol-ts';
 import { writeSyncedFile } from '../file-tools/synced-file.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { type Authorities, Authority } from './authority.ts';
@@ -29,7 +29,9 @@ export function readRecord(out: string): SetupRecord | undefined {
   const file = recordIn(out);
   if (!existsSync(file)) return undefined;
   try {
-    const record = JSON.parse(decodeConfig(readFileSync(file)).text);
+    const text = decodeText(readFileSync(file));
+    if (isMisread(text)) throw new Error(NOT_UTF8);
+    const record = JSON.parse(text);
     if (record.format !== 1) throw new Error('this version does not know its format');
     const isTexts = (list: unknown) => Array.isArray(list) && list.every((each) => typeof each === 'string');
     if (

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { decodeConfig, printable } from 'zookeeper-protocol-ts';
+import { decodeText, isMisread, NOT_UTF8, printable } from 'zookeeper-protocol-ts';
 import { localAdminAddress, type ServerConfig } from '../../config/config.ts';
 import { textOf } from '../../ports.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
@@ -12,7 +12,8 @@ import { ToolError } from '../file-tools/tool-output.ts';
 const SILENCE_MS_MAX = 600_000;
 
 export function readLogin(file: string): string {
-  const login = decodeConfig(readFileSync(file)).text.trim();
+  const login = decodeText(readFileSync(file)).trim();
+  if (isMisread(login)) throw new ToolError(`${file}: ${NOT_UTF8}`);
   if (!/^[^\s:]+:\S+$/.test(login)) throw new ToolError(`${file} must have one line without spaces: user:password`);
   return login;
 }

@@ -10,7 +10,7 @@ export async function loadGssProvider(settings: readonly Setting[]): Promise<Gss
   const setting = settings.findLast(({ key }) => key === GSS_PROVIDER_KEY);
   if (setting === undefined) return undefined;
   const loaded: { default?: GssProvider } = await import(pathToFileURL(setting.value).href).catch((error) => {
-    const warnings = backslashWarnings([setting], ({ value }) => resolve(value));
+    const warnings = backslashWarnings([setting], resolve);
     throw withWarnings(badSetting(setting, toError(error).message), warnings);
   });
   if (loaded.default === undefined) throw badSetting(setting, `${setting.value} has no default export`);

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { readZooCfg } from './zoo-cfg-file.ts';
 
 /** @returns the zoo.cfg in a new folder with these files */
-function beside(files: Record<string, string | Buffer>): string {
+function beside(files: Record<string, string>): string {
   const folder = mkdtempSync(join(tmpdir(), 'java-flags-'));
   onTestFinished(() => {
     rmSync(folder, { recursive: true });
@@ -20,10 +20,8 @@ const REQUIRES_SASL =
   'export JVMFLAGS="-Djava.security.auth.login.config=$ZOOCFGDIR/jaas.conf \\\r\n' +
   '  -Dzookeeper.sessionRequireClientSASLAuth=true -Dzookeeper.unheardOf=1"\r\n';
 
-it.each(['utf8', 'utf16le'] as const)('follows java.env in %s with a byte order mark', async (encoding) => {
-  const { config, warnings } = await readZooCfg(
-    beside({ 'java.env': Buffer.from(`\ufeff${REQUIRES_SASL}`, encoding) }),
-  );
+it('follows java.env, and names its line in a warning', async () => {
+  const { config, warnings } = await readZooCfg(beside({ 'java.env': REQUIRES_SASL }));
   expect(config.requiredAuthSchemes).toEqual(['sasl']);
   expect(warnings).toEqual([expect.stringMatching(/java\.env:1: unheardOf: has no effect/)]);
 });

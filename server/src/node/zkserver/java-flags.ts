@@ -1,6 +1,6 @@
 import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { decodeConfig, toError } from 'zookeeper-protocol-ts';
+import { decodeText, toError } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../../config/config.ts';
 import { OF_RUN_LOG } from '../../config/scripts/script-variables.ts';
 import { isUnknown } from '../../config/scripts/shell-words.ts';
@@ -50,7 +50,7 @@ function readScript(file: string): string | undefined {
     // A link to a missing file is an error: its volume may not be mounted.
     const found = lstatSync(file, { throwIfNoEntry: false });
     if (found === undefined || (found.isDirectory() && basename(file) === 'environment')) return undefined;
-    return decodeConfig(readFileSync(file)).text;
+    return decodeText(readFileSync(file));
   } catch (cause) {
     const remedy = 'it may hold security settings: make it readable, or remove it';
     throw new ConfigError(`${file}: ${toError(cause).message}; ${remedy}`, { cause });

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { decodeConfig, toError } from 'zookeeper-protocol-ts';
+import { decodeText, isMisread, NOT_UTF8, toError } from 'zookeeper-protocol-ts';
 import { ConfigError } from '../../config/config.ts';
 import type { IdSources } from '../../config/own-id.ts';
 import { DATA_FILE_MODE } from '../file-modes.ts';
@@ -15,9 +15,12 @@ export function idSourcesOf(dataDir: string): IdSources {
   return { myidFile, myid: readMyid(myidFile), variable: process.env.ZOO_MY_ID?.trim(), hostName: ownHostName() };
 }
 
+/** Only the first line counts. */
 function readMyid(file: string): string | undefined {
   try {
-    return decodeConfig(readFileSync(file)).text;
+    const [line = ''] = decodeText(readFileSync(file)).split(/[\r\n]/);
+    if (isMisread(line)) throw new Error(NOT_UTF8);
+    return line;
   } catch (cause) {
     if (Reflect.get(Object(cause), 'code') === 'ENOENT') return undefined;
     throw new ConfigError(`${file}: ${toError(cause).message}`, { cause });

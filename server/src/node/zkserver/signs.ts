@@ -5,10 +5,11 @@
  */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { codeOf, decodeConfig, isError, toError, ZERO_ZXID } from 'zookeeper-protocol-ts';
+import { codeOf, isError, toError, ZERO_ZXID } from 'zookeeper-protocol-ts';
 import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import { ConfigError, type ServerConfig } from '../../config/config.ts';
 import { isServiceLink } from '../../config/scripts/script-variables.ts';
+import { legibleTextOf } from '../../quorum/membership/dynamic-config-files.ts';
 import { logsInOrder } from '../../storage/log-replay.ts';
 import { snapshotsIn } from '../../storage/snapshot-format.ts';
 import { SYNCED_MARK_NAME } from '../../storage/synced-mark.ts';
@@ -212,7 +213,7 @@ const listMembers = ({ configFile }: Start): string =>
     : `list the members in ${configFile}`;
 
 const memberCountIn = (file: string): number =>
-  decodeConfig(readFileSync(file)).text.match(/^\s*server\.\d+\b/gm)?.length ?? 0;
+  legibleTextOf(readFileSync(file)).match(/^\s*server\.\d+\b/gm)?.length ?? 0;
 
 const unreadable = (name: string, { message }: Error): Sign => ({
   name,

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { type ConfigText, decodeConfig, toError, toServerId } from 'zookeeper-protocol-ts';
+import { decodeText, toError, toServerId } from 'zookeeper-protocol-ts';
 import { ConfigError, NO_CLIENT_PORT } from '../../config/config.ts';
 import {
   BY_DEFAULT,
@@ -12,20 +12,14 @@ import {
 import type { IdSources } from '../../config/own-id.ts';
 import type { HeapFlag } from '../../config/scripts/start-scripts.ts';
 import { badSetting, type Setting, settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
-import {
-  type CommandSources,
-  type FolderKey,
-  type ParsedZooCfg,
-  parseZooCfg,
-  type ZooCfgOptions,
-} from '../../config/zoo-cfg.ts';
+import { type CommandSources, type ParsedZooCfg, parseZooCfg, type ZooCfgOptions } from '../../config/zoo-cfg.ts';
 import { linesOf } from '../../quorum/membership/dynamic-config-files.ts';
 import { readJaasFile } from '../jaas-file.ts';
 import { PidFile } from '../lock/pid-file.ts';
-import { FolderChoice } from './config-folder.ts';
 import { loadGssProvider } from './gss-provider.ts';
 import { javaFlagsFor } from './java-flags.ts';
 import { idSourcesOf } from './myid-file.ts';
+import { requireOneSpelling } from './other-spelling.ts';
 
 /** Where the settings of a command come from. */
 export interface ConfigSource {
@@ -58,10 +52,10 @@ export async function readZooCfg(
   file: string,
   { skipsSasl = false, takesAnyId = false }: ReadOptions = {},
 ): Promise<Configuration> {
-  const { text, settings, folders } = readSettings(file);
+  const { text, settings } = readSettings(file);
   const parsed = await parse(
     { zooCfg: file, text, settings, idSources: (dataDir) => ({ ...idSourcesOf(dataDir), takesAnyId }) },
-    { skipsSasl, chooseFolder: (key, name) => folders.choose(key, name) },
+    { skipsSasl },
   );
   if (parsed.places.has('dynamicConfigFile') && !parsed.config.reconfigEnabled) requireNoChange(file);
   if (parsed.places.has('dynamicConfigFile')) requireKnownPlainPort(file, parsed);
@@ -103,7 +97,7 @@ interface Lines extends Pick<Required<CommandSources>, 'idSources'> {
 
 async function parse(
   { zooCfg, text, settings, idSources }: Lines,
-  given: Pick<ZooCfgOptions, 'skipsSasl' | 'chooseFolder'>,
+  given: Pick<ZooCfgOptions, 'skipsSasl'>,
 ): Promise<Configuration> {
   const { properties, places, warnings, heapFlags } = javaFlagsFor(zooCfg);
   const options: ZooCfgOptions = {
@@ -114,7 +108,7 @@ async function parse(
     gssProvider: given.skipsSasl
       ? undefined
       : await loadGssProvider([...settingsOfProperties(properties, places), ...settings]),
-    readDynamicConfig: (list) => read(list).text,
+    readDynamicConfig: read,
   };
   const parsed = parseZooCfg(text, options, { propertyPlaces: places, settings, idSources, resolve });
   return { ...parsed, warnings: [...warnings, ...parsed.warnings], heapFlags };
@@ -123,23 +117,22 @@ async function parse(
 const PATH_KEYS = /^data(Log)?Dir$|Store\.(location|keyLocation|passwordPath)$/;
 
 /** With `relativeToConfig=true`, the file's folder can be moved, and the commands work from any other folder. */
-function readSettings(file: string): Pick<Lines, 'text' | 'settings'> & { readonly folders: FolderChoice } {
-  const { text, inLatin1 } = read(file);
+function readSettings(file: string): Pick<Lines, 'text' | 'settings'> {
+  const text = read(file);
   const all = settingsOfFile(text, file);
   const flag = all.find(({ key }) => key === 'relativeToConfig');
-  const settings = all.filter((each) => each !== flag);
-  if (flag === undefined || /^false$/i.test(flag.value))
-    return { text, settings, folders: new FolderChoice(file, inLatin1) };
-  if (!/^true$/i.test(flag.value)) throw badSetting(flag, 'must be true or false');
-  const resolved = settings.map((each) =>
-    PATH_KEYS.test(each.key) && each.value !== '' ? { ...each, value: resolve(dirname(file), each.value) } : each,
-  );
-  return { text, settings: resolved, folders: new FolderChoice(file) };
+  if (flag !== undefined && !/^(true|false)$/i.test(flag.value)) throw badSetting(flag, 'must be true or false');
+  const pathOf = (value: string): string => (/^true$/i.test(flag?.value ?? '') ? resolve(dirname(file), value) : value);
+  requireOneSpelling(text, file, pathOf);
+  const settings = all
+    .filter((each) => each !== flag)
+    .map((each) => (PATH_KEYS.test(each.key) && each.value !== '' ? { ...each, value: pathOf(each.value) } : each));
+  return { text, settings };
 }
 
-function read(file: string): ConfigText {
+function read(file: string): string {
   try {
-    return decodeConfig(readFileSync(file));
+    return decodeText(readFileSync(file));
   } catch (cause) {
     throw new ConfigError(`${file}: ${toError(cause).message}`, { cause });
   }
@@ -174,21 +167,13 @@ function requireKnownPlainPort(zooCfg: string, { config, places }: ParsedZooCfg)
  * have become invalid.
  * @throws ConfigError
  */
-export function readFolders({ file, flags }: ConfigSource): Record<FolderKey, string> {
+export function readFolders({ file, flags }: ConfigSource): Record<'dataDir' | 'dataLogDir', string> {
   if (file !== undefined && !existsSync(file)) throw new ConfigError(`Unable to find config file at ${file}`);
-  const folderOf = (wanted: FolderKey): string | undefined =>
-    file === undefined
-      ? settingsOfEnvironment(process.env, flags).find(({ key }) => key === wanted)?.value
-      : folderIn(file, wanted);
+  const settings = file === undefined ? settingsOfEnvironment(process.env, flags) : readSettings(file).settings;
+  const folderOf = (wanted: string): string | undefined => settings.find(({ key }) => key === wanted)?.value;
   const dataDir = folderOf('dataDir');
   if (!dataDir) throw new ConfigError(`Unable to determine dataDir from ${file ?? ENVIRONMENT}`);
   return { dataDir, dataLogDir: folderOf('dataLogDir') || dataDir };
-}
-
-function folderIn(file: string, wanted: FolderKey): string | undefined {
-  const { settings, folders } = readSettings(file);
-  const name = settings.find(({ key }) => key === wanted)?.value;
-  return name && folders.choose(wanted, name).folder;
 }
 
 /** In the data folder, or where ZOOPIDFILE says. */

@@ -9,8 +9,16 @@
  * Each file is replaced atomically, and a list is durable before F names it. The data folder has only lists, named
  * `ensemble.dynamic.<version>`. The newest one counts there.
  */
-import { decodeConfig, logicalLines, readKey, readProperties, type ServerId } from 'zookeeper-protocol-ts';
+import {
+  decodeText,
+  logicalLines,
+  PropertySyntaxError,
+  readKey,
+  readProperties,
+  type ServerId,
+} from 'zookeeper-protocol-ts';
 import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
+import { settingsOfFile } from '../../config/settings.ts';
 import type { Ensemble, Member } from '../../ensemble.ts';
 import type { Disk, Done } from '../../ports.ts';
 import { inOrder, planned, replaceFile, type Step } from '../../storage/steps.ts';
@@ -53,8 +61,8 @@ export class DynamicConfigFiles {
 
   #mayUse(name: string): boolean {
     if (this.#zooCfg === undefined) return true;
-    const properties = readProperties(decodeConfig(this.#read(this.#zooCfg)).text);
-    return properties.findLast(({ key }) => key === 'dynamicConfigFile')?.value === `${this.#disk.name}/${name}`;
+    const settings = settingsOfFile(decodeText(this.#read(this.#zooCfg)), `${this.#disk.name}/${this.#zooCfg}`);
+    return settings.find(({ key }) => key === 'dynamicConfigFile')?.value === `${this.#disk.name}/${name}`;
   }
 
   lastLineOf(id: ServerId): Member | undefined {
@@ -98,11 +106,12 @@ export class DynamicConfigFiles {
     return names.map((name) => (next) => this.#disk.remove(name, next));
   }
 
-  /** Reads F anew, because the operator may have edited it since the start. */
+  /** Reads F anew, because the operator may have edited it since the start. @throws ConfigError if it is unreadable now */
   #pointTo(name: string, changes: SettingChanges): Step[] {
     if (this.#zooCfg === undefined) return [];
     const before = this.#read(this.#zooCfg);
-    const isStatic = logicalLines(decodeConfig(before).text).some(({ logical }) => logical.startsWith('server.'));
+    const settings = settingsOfFile(decodeText(before), `${this.#disk.name}/${this.#zooCfg}`);
+    const isStatic = settings.some(({ key }) => key.startsWith('server.'));
     return [
       ...(isStatic ? [this.#replace(`${this.#zooCfg}.bak`, before)] : []),
       this.#replace(this.#zooCfg, withDynamicConfigFile(before, `${this.#disk.name}/${name}`, changes)),
@@ -139,7 +148,7 @@ export function listsAfter(
 ): Ensemble[] {
   const newer = committedLists(zooCfg, folder.names).filter(({ version }) => version > configured.version);
   const lists = newer.flatMap(({ name, version }, index) => {
-    const list = listIn(folder.read(name))?.withVersion(version);
+    const list = listIn(decodeText(folder.read(name)))?.withVersion(version);
     if (list === undefined && index === 0) throw new Error(`${folder.name}/${name} is no valid member list`);
     return list ?? [];
   });
@@ -157,7 +166,7 @@ export function* linesOf(id: ServerId, zooCfg: string, { names, read }: Folder):
   // Operators often put a new server's first list into `F.dynamic`.
   const first = names.filter((name) => name === `${zooCfg}.bak` || name === `${zooCfg}.dynamic`);
   for (const name of [...committedLists(zooCfg, names).map((each) => each.name), ...first]) {
-    const member = listIn(read(name))?.member(id);
+    const member = listIn(legibleTextOf(read(name)))?.member(id);
     if (member !== undefined) yield member;
   }
 }
@@ -171,15 +180,28 @@ function committedLists(zooCfg: string, names: readonly string[]): { name: strin
     .sort((a, b) => Number(b.version - a.version));
 }
 
-function listIn(file: Uint8Array): Ensemble | undefined {
-  const properties = readProperties(decodeConfig(file).text);
-  return parseEnsemble(properties.map(({ key, value }) => `${key}=${value}`).join('\n'));
+/**
+ * For finding the server lines in a file that is not in use, such as `F.bak`. Nobody saves such a file again, so it may
+ * be in any encoding. Its ASCII characters remain.
+ */
+export const legibleTextOf = (file: Uint8Array): string => decodeText(file).replace(/[\0\ufffd]/g, '');
+
+function listIn(text: string): Ensemble | undefined {
+  try {
+    return parseEnsemble(
+      readProperties(text)
+        .map(({ key, value }) => `${key}=${value}`)
+        .join('\n'),
+    );
+  } catch (error) {
+    if (error instanceof PropertySyntaxError) return undefined;
+    throw error;
+  }
 }
 
-/** Puts `dynamicConfigFile` in place of the list in a zoo.cfg. Other lines keep their bytes, but UTF-16 becomes UTF-8. */
+/** Puts `dynamicConfigFile` in place of the list in a zoo.cfg. Other lines keep their bytes. */
 export function withDynamicConfigFile(zooCfg: Buffer, path: string, changes: SettingChanges): Buffer {
-  const isWide = zooCfg.subarray(0, 4).includes(0);
-  const text = (isWide ? Buffer.from(decodeConfig(zooCfg).text) : zooCfg).toString('latin1');
+  const text = zooCfg.toString('latin1');
   const byteOrderMark = /^\xef\xbb\xbf/.exec(text)?.[0] ?? '';
   const lines = logicalLines(text.slice(byteOrderMark.length)).map(({ logical, source }) => {
     const key = readKey(Buffer.from(logical, 'latin1').toString());
