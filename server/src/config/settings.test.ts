@@ -170,3 +170,19 @@ describe('a list of servers in a file of its own', () => {
 test.each(['localSessionsEnabled', 'localSessionsUpgradingEnabled'])('a standalone server warns of %s', (key) => {
   expect(parse(`${ALONE}${key}=true`).warnings).toEqual([expect.stringContaining(`${key}: has no effect`)]);
 });
+
+describe('quotes and trailing comments', () => {
+  const read = (line: string) => parseZooCfg(`dataDir=/d\nclientPort=1\n${line}`, { file: 'zoo.cfg' });
+
+  test.each(['/log  # the fast disk', '"/log"', "'/log'"])('stay in the value %s, and cause a warning', (value) => {
+    expect(read(`dataLogDir=${value}`)).toMatchObject({
+      config: { dataLogDir: value },
+      warnings: [expect.stringContaining('zoo.cfg:3: dataLogDir: quotes and a comment after # are part of the value')],
+    });
+  });
+
+  test('cause no second warning, and none for a # inside a word', () => {
+    expect(read('snapCount=500 # small').warnings).toEqual([expect.stringContaining('is not a whole number')]);
+    expect(read('dataLogDir=/log#1').warnings).toEqual([]);
+  });
+});

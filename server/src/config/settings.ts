@@ -122,6 +122,16 @@ export function apply(setting: Setting, draft: ConfigDraft, whyUnread: (setting:
   }
 }
 
+/** Java keeps quotes and a trailing comment in the value, and data may be stored in such a folder. So this only warns. */
+export const remarksOnSyntax = (settings: readonly Setting[], earlier: readonly Remark[]): Remark[] =>
+  settings
+    .filter(({ key, value, isInFile }) => isInFile && /\s#|^(["']).*\1$/.test(maskedValue(key, value)))
+    .filter(({ key }) => !earlier.some(({ setting }) => setting.key === key))
+    .map((setting) => ({
+      setting,
+      what: 'quotes and a comment after # are part of the value, as in Apache ZooKeeper: remove them',
+    }));
+
 const ENSEMBLE_FLAGS = new Set(['readonlymode.enabled', 'localSessionsEnabled', 'localSessionsUpgradingEnabled']);
 const ALONE = 'has no effect: it is about an ensemble, and this server is alone';
 

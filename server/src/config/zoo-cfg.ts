@@ -23,6 +23,7 @@ import {
   badSetting,
   propertiesOf,
   type Remark,
+  remarksOnSyntax,
   type Setting,
   settingsOfFile,
   settingsOfProperties,
@@ -142,10 +143,12 @@ function parseSettings(
       initialConfiguration: text,
       systemProperties: propertiesOf(settings),
     });
-    const warnings = remarks.flatMap(({ setting: { key, place }, what, ifAlone = what }) => {
-      const warning = isAlone ? ifAlone : what;
-      return warning === undefined ? [] : `${place}: ${key}: ${warning}`;
-    });
+    const warnings = [...remarks, ...remarksOnSyntax(others, remarks)].flatMap(
+      ({ setting: { key, place }, what, ifAlone = what }) => {
+        const warning = isAlone ? ifAlone : what;
+        return warning === undefined ? [] : `${place}: ${key}: ${warning}`;
+      },
+    );
     return { config, warnings: [own?.warning ?? [], warnings].flat(), places };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
