@@ -1,7 +1,7 @@
 import { expect, inject, it } from 'vitest';
-import { codeOf, compileManual } from './programs/manual.ts';
+import { codeOf, compilePrograms } from './programs/manual.ts';
 
-it("the code in the release's manual compiles", async () => {
+it("the release's examples and the code in its manual compile", async () => {
   expect(Object.keys(codeOf(inject('project')).fragments).length).toBeGreaterThan(20);
-  await compileManual(inject('project'));
+  await compilePrograms(inject('project'));
 });

@@ -4,21 +4,21 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, inject, it } from 'vitest';
-import { TestingServer } from 'zookeeper-server-ts/testing';
-import { current, manifestOf, programOf, released, run, shapeOf, versions } from './run-command.ts';
+import { TestingServer } from 'curator-ts/testing';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { current, manifestOf, programOf, released, versions } from '../installed.ts';
+import { here, RELEASES, unpack } from '../project.js';
+import { run, shapeOf } from './run-command.ts';
 
 let folder: string;
 const inData = (name) => join(folder, 'standalone/version-2', name);
 
-beforeAll(async () => {
+beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'released-commands-'));
-  const data = fileURLToPath(new URL(`../fixtures/${inject('commit')}/data.tgz`, import.meta.url));
-  await once(spawn('tar', ['-xzf', data, '-C', folder, 'standalone']), 'exit');
+  unpack(here('fixtures', RELEASES.at(-1), 'data.tgz'), folder, 'standalone');
 });
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -42,23 +42,19 @@ it('zkserver version differs only in our version and the date', async () => {
   const [was, is] = await Promise.all(
     versions.map(async (version) => {
       const { exitCode, lines } = await run(version, 'zkserver', ['version']);
-      const own = manifestOf(version, 'zookeeper-server-ts').version.replace('-released', '');
+      const own = manifestOf(version).version;
       return { exitCode, text: lines[0].replace(`-${own},`, '-VERSION,').replace(/\d{4}-\d\d-\d\d \d\d:\d\d/, 'DATE') };
     }),
   );
   expect(is).toEqual(was);
 });
 
-const published = readdirSync(join(released, 'node_modules')).flatMap((name) =>
-  Object.keys(manifestOf(released, name).bin ?? {}).map((bin) => `${bin} of ${name}`),
-);
-
-it.each(published)('the help of %s has every flag that it had', async (command) => {
+it.each(Object.keys(manifestOf(released).bin))('the help of %s has every flag that it had', async (command) => {
   const [was, is] = await Promise.all(
     versions.map(async (version) => {
       const { lines, errors } = await run(version, command, ['--help']);
       const help = [...lines, errors].join('\n');
-      expect(help).toContain(`${command.split(' ')[0]} `);
+      expect(help).toContain(`${command} `);
       return help.match(/(?<![\w-])--?[a-z][\w-]*/gi) ?? [];
     }),
   );

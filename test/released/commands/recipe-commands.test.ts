@@ -1,13 +1,14 @@
-/** `zkcli jobs`, `schedule` and `lock`, which only `curator-ts` has. */
-import { expect, it } from 'vitest';
-import { TestingServer } from 'zookeeper-server-ts/testing';
-import { startProgram } from '../../support/process/program.fixture.ts';
-import { leaveJobs, PATH } from '../recipes/left-jobs.js';
-import { versions as libraries } from '../recipes/versions.ts';
-import { describeSince, isSince } from '../releases.ts';
-import { current, programOf, released, run, shapeOf, versions } from './run-command.ts';
+/** `zkcli jobs`, `schedule` and `lock`. */
 
-const ZKCLI = 'zkcli of curator-ts';
+import { TestingServer } from 'curator-ts/testing';
+import { describe, expect, it } from 'vitest';
+import { startProgram } from '../../support/process/program.fixture.ts';
+import { JOBS } from '../data/recipes/jobs.js';
+import { current, programOf, released, versions } from '../installed.ts';
+import { versions as libraries } from '../recipes/versions.ts';
+import { run, shapeOf } from './run-command.ts';
+
+const PATH = '/r/jobs';
 const OF_JOBS = [
   ...['', 'status', 'schedules', 'get done', 'get failed', 'list waiting -limit 2 -offset 1'],
   ...['delayed', 'running', 'failed', 'done'].map((state) => `list ${state}`),
@@ -22,17 +23,19 @@ const SEARCHES = [
   '/r queues',
 ];
 const COMMANDS = [
-  ...(isSince('adaec5b') ? SEARCHES.map((words) => `jobs ${words}`) : []),
+  ...SEARCHES.map((words) => `jobs ${words}`),
   ...OF_JOBS.map((words) => `jobs ${PATH} ${words}`),
   ...['', 'pause', 'status', 'run', 'resume'].map((words) => `schedule /s ${words}`),
 ];
 
 /** Runs `COMMANDS` on what a released program has left. @returns the JSON of each */
 async function answersOf(version) {
-  const { connect, schedule, readSchedule } = libraries.released;
+  const { connect, JobQueue, schedule, readSchedule } = libraries.released;
   await using server = await TestingServer.start();
   await using client = await connect(server.connectString);
-  const queue = await leaveJobs({ ...libraries.released, client }, server);
+  const tools = { ...libraries.released, client, path: PATH, connect: () => connect(server.connectString) };
+  await JOBS['jobs in every state'].write(tools);
+  const queue = new JobQueue(client, PATH);
   await queue.configure({ concurrency: 2 });
   await queue.setSchedule('leap', { cron: '0 0 29 2 *' }, 'tick');
   const report = schedule(client, '/s', { cron: '0 0 29 2 *' }, () => undefined);
@@ -42,11 +45,11 @@ async function answersOf(version) {
   await report.close();
 
   const options = ['-server', server.connectString, '-waitforconnection', '--json'];
-  const { lines } = await run(version, ZKCLI, options, COMMANDS.join('\n'));
+  const { lines } = await run(version, 'zkcli', options, COMMANDS.join('\n'));
   return lines.map((line) => JSON.parse(line));
 }
 
-describeSince('dd7f5f9', 'the commands for recipes', () => {
+describe('the commands for recipes', () => {
   it('zkcli jobs and zkcli schedule answer each subcommand as they did', async () => {
     const [was, is] = await Promise.all(versions.map(answersOf));
     const valuesOf = ({ id, outcome, count, counts, isPaused }) => ({ id, outcome, count, counts, isPaused });
@@ -64,10 +67,10 @@ describeSince('dd7f5f9', 'the commands for recipes', () => {
   ])('zkcli lock: what the %s version holds, the other one respects', async (_, one, other) => {
     await using server = await TestingServer.start({ maxSessionTimeoutMs: 60_000 });
     const lock = ['-server', server.connectString, '-timeout', '60000', '-waitforconnection', '--json', 'lock', '/l/a'];
-    const holder = startProgram(process.execPath, [programOf(one, ZKCLI), ...lock, '-s'], { cwd: one });
+    const holder = startProgram(process.execPath, [programOf(one, 'zkcli'), ...lock, '-s'], { cwd: one });
     await holder.prints('"token"');
     const contend = (...flags) =>
-      run(other, ZKCLI, [...lock, ...flags, '--', 'sh', '-c', 'echo $ZK_LOCK_PATH; echo $ZK_LOCK_TOKEN; exit 7']);
+      run(other, 'zkcli', [...lock, ...flags, '--', 'sh', '-c', 'echo $ZK_LOCK_PATH; echo $ZK_LOCK_TOKEN; exit 7']);
     expect(await contend('-n')).toMatchObject({ exitCode: 1, lines: [''] });
     expect(await contend('-w', '0', '-E', '9')).toMatchObject({ exitCode: 9, lines: [''] });
     expect(await contend('-s', '-w', '60')).toMatchObject({ exitCode: 7 });

@@ -1,24 +1,23 @@
 /** `zkserver recover` of both versions, each on a copy of the release's data. Today's server finds the same in both. */
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { expect, inject, it } from 'vitest';
-import { ZooKeeper } from 'zookeeper-client-ts';
-import { ZooKeeperServer } from 'zookeeper-server-ts';
+import { ZooKeeper } from 'curator-ts';
+import { ZooKeeperServer } from 'curator-ts/server';
+import { describe, expect, inject, it } from 'vitest';
 import { startProgram } from '../../support/process/program.fixture.ts';
 import { readZnodes, SUPER, SUPER_DIGEST } from '../data/contents.js';
-import { describeSince } from '../releases.ts';
-import { current, programOf, released, run, versions } from './run-command.ts';
+import { current, programOf, released, versions } from '../installed.ts';
+import { here, RELEASES, unpack } from '../project.js';
+import { run } from './run-command.ts';
 
-const DATA = fileURLToPath(new URL(`../fixtures/${inject('commit')}/data.tgz`, import.meta.url));
+const DATA = here('fixtures', RELEASES.at(-1), 'data.tgz');
 /** Above all that a recovery derives from the clock. */
 const FLOOR = 2n ** 62n;
 
 function prepare(version, ...settings) {
   const cwd = mkdtempSync(join(inject('project'), 'recover-'));
   const dataDir = join(cwd, 'standalone');
-  execFileSync('tar', ['-xzf', DATA, '-C', cwd, 'standalone']);
+  unpack(DATA, cwd, 'standalone');
   const lines = [`dataDir=${dataDir}`, 'clientPort=2181', 'extendedTypesEnabled=true', ...settings];
   writeFileSync(join(cwd, 'zoo.cfg'), lines.join('\n'));
   async function recover(words, env = {}) {
@@ -39,7 +38,7 @@ async function open(dataDir) {
   return { znodes, token: (await client.create('/new')).stat.czxid };
 }
 
-describeSince('dd7f5f9', 'zkserver recover', () => {
+describe('zkserver recover', () => {
   it.each([
     { words: [], lives: 4 },
     { words: ['--from', 'standalone/version-2/snapshot.2c.gz'], lives: 1 },
@@ -86,12 +85,12 @@ describeSince('dd7f5f9', 'zkserver recover', () => {
   });
 });
 
-describeSince('bbaebbe1', 'the backup of a shared folder', () => {
+describe('the backup of a shared folder', () => {
   it('is restored by the other version, with the same data', async () => {
     const restore = async (saving, restoring) => {
       const cwd = mkdtempSync(join(inject('project'), 'backup-'));
       const [to, dataDir] = [join(cwd, 'backups'), join(cwd, 'restored')];
-      execFileSync('tar', ['-xzf', DATA, '-C', cwd, 'embedded']);
+      unpack(DATA, cwd, 'embedded');
       const saved = await run(saving, 'zkserver', ['backup', '--to', to, `file:${join(cwd, 'embedded')}`]);
       expect(saved).toMatchObject({ exitCode: 0, errors: '' });
       const words = ['recover', '--from', join(to, readdirSync(to)[0]), '--data-dir', dataDir];

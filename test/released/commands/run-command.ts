@@ -1,21 +1,6 @@
-/** The commands of a release and of today. A version is the folder in which its packages are installed. */
+/** Runs a command of the release or of today. */
 import { type ExecFileException, execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { inject } from 'vitest';
-
-export const released = join(inject('project'), 'released');
-export const current = inject('project');
-export const versions = [released, current];
-
-export const manifestOf = (version: string, name: string) =>
-  JSON.parse(readFileSync(join(version, 'node_modules', name, 'package.json'), 'utf8'));
-
-/** What `npx` would run. The command may name its package: `zkcli of curator-ts`. */
-export function programOf(version: string, command: string): string {
-  const [bin = '', name = bin === 'zkcli' ? 'zookeeper-client-ts' : 'zookeeper-server-ts'] = command.split(' of ');
-  return join(version, 'node_modules', name, manifestOf(version, name).bin[bin]);
-}
+import { programOf } from '../installed.ts';
 
 export const run = (version: string, command: string, words: readonly string[], input = '') =>
   new Promise((resolve) => {

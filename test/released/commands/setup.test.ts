@@ -5,24 +5,23 @@
 import { X509Certificate } from 'node:crypto';
 import { appendFileSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { eventually, startProgram } from '../../support/process/program.fixture.ts';
 import { useFreePorts } from '../../support/server/set-up.fixture.ts';
-import { describeSince } from '../releases.ts';
-import { current, programOf, released, run } from './run-command.ts';
+import { current, programOf, released } from '../installed.ts';
+import { run } from './run-command.ts';
 
-const ZKSERVER = 'zkserver of curator-ts';
 const HOSTS = ['zk1.example', '192.0.2.2', '2001:db8::3'];
 const MEMBERS = ['zk1.example', '192.0.2.2', '2001_db8__3'];
 
 /** The folders lie in the project, so that an application finds the packages of today. */
 async function setUp(version, ...words) {
   const out = mkdtempSync(join(current, 'setup-'));
-  expect(await run(version, ZKSERVER, ['setup', '--out', out, ...words])).toMatchObject({ exitCode: 0 });
+  expect(await run(version, 'zkserver', ['setup', '--out', out, ...words])).toMatchObject({ exitCode: 0 });
   return { out, read: (path) => readFileSync(join(out, path), 'utf8') };
 }
 
-describeSince('adaec5b', 'the folders of zkserver setup', () => {
+describe('the folders of zkserver setup', () => {
   it.each([
     ['current', released, current],
     ['released', current, released],
@@ -43,7 +42,7 @@ describeSince('adaec5b', 'the folders of zkserver setup', () => {
     const issued = [['billing/client.pem', 'clients'], ...MEMBERS.map((member) => [`${member}/server.pem`, 'members'])];
     const [before, earlier] = [lasting(), issued.map(([file]) => read(file))];
 
-    const { exitCode, errors } = await run(other, ZKSERVER, ['setup', '--out', out]);
+    const { exitCode, errors } = await run(other, 'zkserver', ['setup', '--out', out]);
     expect([exitCode, errors.match(/\S+(?= was edited)/g)]).toEqual([0, [join(out, 'zk1.example/zoo.cfg')]]);
     expect(lasting()).toEqual(before);
     for (const [at, [file, of]] of issued.entries()) {
@@ -65,16 +64,16 @@ describeSince('adaec5b', 'the folders of zkserver setup', () => {
     const startUnit = (version, unit) => {
       const words = /^ExecStart=\S+ zkserver (.*)/m.exec(read(`127.0.0.1/${unit}.service`))[1].split(' ');
       const env = { ZKCONSOLE_ENABLED: 'false' };
-      return startProgram(process.execPath, [programOf(version, ZKSERVER), ...words], { cwd, env });
+      return startProgram(process.execPath, [programOf(version, 'zkserver'), ...words], { cwd, env });
     };
     async function serve(version) {
       const server = startUnit(version, 'zkserver');
-      const status = () => run(version, ZKSERVER, ['status', join(cwd, 'zoo.cfg')]);
+      const status = () => run(version, 'zkserver', ['status', join(cwd, 'zoo.cfg')]);
       await eventually(async () => expect((await status()).lines).toContain('Mode: leader'));
       return server;
     }
     const zkcli = (...words) =>
-      run(current, 'zkcli of curator-ts', [
+      run(current, 'zkcli', [
         ...['-server', read('operator/connect-string').trim(), '-waitforconnection'],
         ...['-client-configuration', join(out, 'operator/client.properties'), ...words],
       ]);

@@ -7,7 +7,7 @@
  * - `recovered/`: a server alone, with a life before `zkserver recover` and one after it. Its new zxids have 19 digits.
  * - `embedded/`: a shared folder with a job queue. Its first host has ended in order, and the second was killed. It lacks the sockets.
  *
- * `../keep.js` runs it beside the packages of the commit that it keeps.
+ * It runs beside the package whose data is to be kept.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,9 +16,9 @@ import { createRequire } from 'node:module';
 import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { CreateMode, ZooKeeper } from 'zookeeper-client-ts';
-import { connectRequest, JuteWriter, OPEN_ACL, OpCode, operations } from 'zookeeper-protocol-ts';
-import { parseZooCfg, ZooKeeperServer } from 'zookeeper-server-ts';
+import { CreateMode, OPEN_ACL, ZooKeeper } from 'curator-ts';
+import { connectRequest, JuteWriter, OpCode, operations } from 'curator-ts/protocol';
+import { parseZooCfg, ZooKeeperServer } from 'curator-ts/server';
 import {
   ALICE,
   hashOf,
@@ -45,7 +45,8 @@ const SETTINGS = [
 ];
 
 const require = createRequire(import.meta.url);
-const commandOf = (name, command) => join(dirname(require.resolve(`${name}/package.json`)), `bin/${command}.js`);
+const manifest = require.resolve('curator-ts/package.json');
+const commandOf = (command) => join(dirname(manifest), require(manifest).bin[command]);
 const [target] = process.argv.slice(2);
 const scratch = mkdtempSync(join(tmpdir(), 'write-data-'));
 
@@ -77,7 +78,7 @@ function startServer(folder, settings) {
   mkdirSync(folder, { recursive: true });
   const zooCfg = join(folder, 'zoo.cfg');
   writeFileSync(zooCfg, `${[...SETTINGS, ...settings].join('\n')}\n`);
-  return startNode([commandOf('zookeeper-server-ts', 'zkserver'), 'start-foreground', zooCfg]).end;
+  return startNode([commandOf('zkserver'), 'start-foreground', zooCfg]).end;
 }
 
 /** @returns a client that may do everything, when it is served */
@@ -117,7 +118,7 @@ async function createWithoutData(connectString, path) {
 }
 
 function setQuota(connectString, ...words) {
-  const command = commandOf('zookeeper-client-ts', 'zkcli');
+  const command = commandOf('zkcli');
   const { status, stderr } = spawnSync(process.execPath, [command, '-server', connectString, 'setquota', ...words]);
   if (status !== 0) throw new Error(`setquota ${words.join(' ')}: ${stderr}`);
 }
@@ -201,7 +202,7 @@ function snapshotText(folder) {
   const zxidOf = (name) => Number.parseInt(name.split('.')[1], 16);
   const names = readdirSync(folder).filter((name) => name.startsWith('snapshot.'));
   const newest = names.sort((a, b) => zxidOf(a) - zxidOf(b)).at(-1);
-  const command = commandOf('zookeeper-server-ts', 'zksnapshot');
+  const command = commandOf('zksnapshot');
   return spawnSync(process.execPath, [command, join(folder, newest)], { encoding: 'utf8', maxBuffer: 2 ** 26 }).stdout;
 }
 
@@ -279,7 +280,7 @@ async function writeRecovered() {
   const endFirst = start();
   await writeEverything(connectString, '/before');
   await endFirst('SIGKILL');
-  execFileSync(process.execPath, [commandOf('zookeeper-server-ts', 'zkserver'), 'recover', join(folder, 'zoo.cfg')]);
+  execFileSync(process.execPath, [commandOf('zkserver'), 'recover', join(folder, 'zoo.cfg')]);
   const endSecond = start();
   const sessions = [await writeEverything(connectString, '/after')];
   const znodes = await listOf(connectString);

@@ -1,17 +1,17 @@
 /** The ensemble's id across versions: a recovery makes a new one, which members of the other version take or shun. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { connectThrough } from '../../support/ensemble/ensemble-checks.fixture.ts';
 import { EnsembleOfProcesses, ours } from '../../support/ensemble/ensemble-processes.fixture.ts';
-import { run, versions } from '../commands/run-command.ts';
+import { run } from '../commands/run-command.ts';
 import { readEnsembleId } from '../data/contents.js';
-import { describeSince } from '../releases.ts';
+import { versions } from '../installed.ts';
 import { released } from './released-server.ts';
 
 const idOf = ({ folder }) => readEnsembleId(join(folder, 'data'));
 
-describeSince('dd7f5f9', 'a recovered ensemble', () => {
+describe('a recovered ensemble', () => {
   it.each([
     ['released', versions[0], [ours, ours, released]],
     ['current', versions[1], [released, released, ours]],

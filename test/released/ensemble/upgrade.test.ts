@@ -1,20 +1,18 @@
 /** A rolling upgrade from a released server, and back. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, inject, it } from 'vitest';
+import { expect, it } from 'vitest';
 import {
   connectThrough,
   expectOneDigest,
   expectOneTree,
   Writers,
 } from '../../support/ensemble/ensemble-checks.fixture.ts';
-import { EnsembleOfProcesses, ours, settingsWith } from '../../support/ensemble/ensemble-processes.fixture.ts';
+import { EnsembleOfProcesses, ours } from '../../support/ensemble/ensemble-processes.fixture.ts';
 import { released } from './released-server.ts';
 
 it('keeps serving with all sessions, and gives the ensemble one id', async () => {
-  // The first release has no secret passwords, so it would refuse the sessions that began without it.
-  const settings = settingsWith(`sessionSecretEnabled=${inject('commit') !== '0102efa'}`);
-  await using ensemble = await EnsembleOfProcesses.start({ runners: [released, released, released], settings });
+  await using ensemble = await EnsembleOfProcesses.start({ runners: [released, released, released] });
   await using client = await connectThrough(ensemble.connectString);
   await client.create('/kept', { mode: 'EPHEMERAL' });
   await using writers = await Writers.start(ensemble.connectString, '/written', { pauseMs: 10 });
@@ -40,8 +38,7 @@ it('keeps serving with all sessions, and gives the ensemble one id', async () =>
   expect((await client.checkExists('/kept'))?.ephemeralOwner).toBe(client.sessionId);
   await client.close();
   await expectOneTree(ensemble, await writers.stop());
-  // 29795 is a check, which no earlier version can read.
   for (const member of ensemble.members)
-    expect(await member.output()).not.toMatch(/stays out|another history|election port ended|unknown type 29795/);
+    expect(await member.output()).not.toMatch(/stays out|another history|election port ended|unknown type/);
   await expectOneDigest(ensemble);
 });

@@ -1,5 +1,5 @@
 /**
- * A worker or a producer of `killed-jobs.test.ts`, with the packages of a folder. It prints one line of JSON for each event.
+ * A worker or a producer of `killed-jobs.test.ts`, with the package of a folder. It prints one line of JSON for each event.
  * Its times are by the machine's monotonic clock, which all processes share.
  */
 import { writeSync } from 'node:fs';
@@ -7,9 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 const [role, folder, connectString, path, log] = process.argv.slice(2);
-const load = (name) => import(pathToFileURL(`${folder}/node_modules/${name}/dist/index.js`).href);
-const { closeOnSignals, connect } = await load('zookeeper-client-ts');
-const { JobQueue } = await load('zookeeper-recipes-ts');
+const { closeOnSignals, connect, JobQueue } = await import(
+  pathToFileURL(`${folder}/node_modules/curator-ts/dist/index.js`).href
+);
 
 const print = (event) => writeSync(1, `${JSON.stringify(event)}\n`);
 const printError = (error) => print({ error: error.code ?? error.message });

@@ -3,16 +3,14 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, inject, it, onTestFinished } from 'vitest';
-import { connect } from 'zookeeper-client-ts';
-import { JobQueue } from 'zookeeper-recipes-ts';
-import { TestingServer } from 'zookeeper-server-ts/testing';
+import { connect, JobQueue } from 'curator-ts';
+import { TestingServer } from 'curator-ts/testing';
+import { expect, it, onTestFinished } from 'vitest';
 import { GuardedProcess } from '../../support/process/guarded-process.fixture.ts';
-import { versions } from '../recipes/versions.ts';
-import { isSince } from '../releases.ts';
+import { current, released } from '../installed.ts';
 
 const PROGRAM = fileURLToPath(new URL('job-process.js', import.meta.url));
-const FOLDERS = { released: join(inject('project'), 'released'), current: inject('project') };
+const FOLDERS = { released, current };
 const [PATH, LOG] = ['/jobs', '/log'];
 const LIMITS = { concurrency: 12 };
 const OFTEN = { interval: 10 };
@@ -23,9 +21,8 @@ it.for([
   { both: ['released', 'current'], hasOffers: false },
   { both: ['current', 'released'], hasOffers: false },
   { both: ['current', 'released'], hasOffers: true },
-])('the first makes the queue: under kills, each job is completed once and in order: %j', async (row, { skip }) => {
+])('the first makes the queue: under kills, each job is completed once and in order: %j', async (row) => {
   const { both, hasOffers } = row;
-  skip(!('JobQueue' in versions.released), `${inject('commit')} did not have it yet`);
   const server = await TestingServer.start({
     tickTimeMs: 500,
     maxSessionTimeoutMs: 60_000,
@@ -47,7 +44,7 @@ it.for([
   for (const version of both) await crew.start('producer', version);
 
   // One of the two runs changes to layout 2 while all are at work.
-  const hasLimits = isSince('dd7f5f9') && both[0] === 'released';
+  const hasLimits = both[0] === 'released';
   if (hasLimits) await new JobQueue(client, PATH).configure(LIMITS);
 
   for (const version of both) {

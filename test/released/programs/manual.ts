@@ -1,41 +1,28 @@
-/** The code in a release's manual, as files in the folder `manual` of its project. */
-import { readdirSync, readFileSync } from 'node:fs';
+/** The code in the release's manual, as files in the folder `manual` of its project. */
 import { join } from 'node:path';
 import { blocksOf, isMissing, withImports } from '../../support/manual/document-blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../../support/manual/pages.fixture.ts';
 import { root, run, write } from '../../support/process/user.fixture.ts';
+import { pagesOf } from '../documented-names.js';
 import { consoleApp } from './console-app.ts';
-import { NEST_APP } from './nest-app.ts';
-
-/** The text of each page for users, by its path. */
-export function pagesOf(project: string): [path: string, text: string][] {
-  const manual = readdirSync(join(project, 'docs'), { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.md') && !path.startsWith('internals/'))
-    .map((path) => `docs/${path}`);
-  const ofPackages = ['protocol', 'client', 'recipes', 'server'].map(
-    (name) => `released/node_modules/zookeeper-${name}-ts/README.md`,
-  );
-  return ['README.md', ...manual, ...ofPackages].map((path) => [path, readFileSync(join(project, path), 'utf8')]);
-}
 
 /** What readers bring along. */
 const ASSUMED = {
-  client: "declare const client: import('zookeeper-client-ts').CuratorFramework;",
-  store: 'declare const store: { write(row: string, options: { fencingToken: bigint }): Promise<void> };',
+  client: "declare const client: import('curator-ts').CuratorFramework;",
   step: 'declare function step(token: bigint, signal: AbortSignal): Promise<void>;',
 };
+
+/** The imports of a fragment, with those that it leaves to its reader, and the rest of it. */
+export function partsOf(code: string) {
+  const { imports, body } = withImports(code);
+  return { imports: imports.replace(/zookeeper-(client|recipes)-ts/g, 'curator-ts'), body };
+}
 
 /** A block that names its file is a program, and stays as it is. Any other is a fragment, and gets the names that it lacks. */
 export function codeOf(project: string): Record<'programs' | 'fragments', Record<string, string>> {
   const programs: Record<string, string> = {};
   const fragments: Record<string, string> = {};
-  for (const [path, page] of pagesOf(project)) {
-    // In b727a63, the blocks below this heading make one file.
-    const [text = '', tests] = path === 'docs/testing.md' ? page.split('## Ten tests') : [page];
-    if (tests !== undefined)
-      programs['ten.test.ts'] = blocksOf(tests)
-        .map(({ code }) => code)
-        .join('\n');
+  for (const [path, text] of pagesOf(project)) {
     const mount = /^app\.use\(.*consoleHandler.*/m.exec(text)?.[0];
     if (mount !== undefined) programs['console-app.mts'] = consoleApp(mount);
     for (const { code, line } of blocksOf(text)) {
@@ -44,14 +31,9 @@ export function codeOf(project: string): Record<'programs' | 'fragments', Record
         programs[file] = code;
         continue;
       }
-      const { imports, body } = withImports(code);
-      const assumed = Object.entries(ASSUMED).flatMap(([name, declaration]) =>
-        isMissing(code, name) ? declaration : [],
-      );
-      let head = [imports, ...assumed].join('\n');
-      // To the compiler, a client of the joined package is none of the single ones.
-      if (code.includes("from 'curator-ts")) head = head.replace(/zookeeper-(client|recipes)-ts/g, 'curator-ts');
-      fragments[`${path.replaceAll('/', '-')}-${line}.ts`] = `${head}\n${body}`;
+      const { imports, body } = partsOf(code);
+      const assumed = Object.entries(ASSUMED).flatMap(([name, type]) => (isMissing(code, name) ? type : []));
+      fragments[`${path.replaceAll('/', '-')}-${line}.ts`] = [imports, ...assumed, body].join('\n');
     }
   }
   return { programs, fragments };
@@ -67,26 +49,32 @@ function modulesOf(project: string): Record<string, string> {
 const withEndings = (code: string): string =>
   code.replace(/(?<=(?:from |import\()'\.\.?(?:\/(?:\.\.|[\w-]+))+)'/g, ".js'");
 
-/** Compiles all of it into `manual/dist`, with the packages of today. Rejects with the compiler's messages. */
-export async function compileManual(project: string): Promise<void> {
+/** Rejects with the compiler's messages. */
+export const compile = (cwd: string): Promise<string> => run(join(root, 'node_modules/.bin/tsc'), [], { cwd });
+
+/** Compiles the manual into `manual/dist`, and the examples into `examples/dist`, with today's package. */
+export async function compilePrograms(project: string): Promise<void> {
   const { programs, fragments } = codeOf(project);
-  // The part `promises` has no frameworks, so all that comes from them is `any`.
+  // The part `short` has no frameworks, so all that comes from them is `any`.
   const forFrameworks = { noImplicitAny: false, experimentalDecorators: true, emitDecoratorMetadata: true };
-  const cwd = await write(join(project, 'manual'), {
+  const manual = await write(join(project, 'manual'), {
     'tsconfig.json': { compilerOptions: { ...TUTORIAL_OPTIONS, ...forFrameworks, outDir: 'dist' } },
     'frameworks.d.ts': ['express', 'piscina', '@nestjs/*', '@prometheus-io/client']
       .map((name) => `declare module '${name}';`)
       .join('\n'),
     // One library has both names, and the repository installs the older one.
     'node_modules/@prometheus-io/client/index.js': "module.exports = require('prom-client');",
-    // The services leave these to their reader.
-    'shop.ts': `
-      export const checkOut = async (id: string, _held: { signal: AbortSignal }) => ({ id, paid: true });
-      export const writeReport = async (day: Date, _signal: AbortSignal) => console.log('report for', day);`,
-    ...('zookeeper-module.mts' in programs && { 'nest-app.ts': NEST_APP }),
     ...modulesOf(project),
     ...Object.fromEntries(Object.entries(programs).map(([file, code]) => [file, withEndings(code)])),
     ...fragments,
   });
-  await run(join(root, 'node_modules/.bin/tsc'), [], { cwd });
+  // Their own settings refer to sources beside them. The Nest service is a project of its own.
+  const examples = await write(join(project, 'examples'), {
+    'tsconfig.json': {
+      extends: '../tsconfig.base.json',
+      compilerOptions: { composite: false, incremental: false, rootDir: '.', outDir: 'dist' },
+      exclude: ['dist', 'nestjs'],
+    },
+  });
+  await Promise.all([manual, examples].map(compile));
 }

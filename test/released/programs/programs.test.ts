@@ -1,18 +1,15 @@
-/** A release's examples and the programs of its manual, unchanged, as processes with the packages of today. */
+/** The release's examples and the programs of its manual, unchanged, as processes with today's package. */
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { connect, DistributedQueue, JobQueue, json, RetryForever, ServiceDiscovery } from 'curator-ts';
+import { TestingServer } from 'curator-ts/testing';
 import { beforeAll, expect, inject, it } from 'vitest';
-import { connect, RetryForever } from 'zookeeper-client-ts';
-import { DistributedQueue, JobQueue, json, ServiceDiscovery } from 'zookeeper-recipes-ts';
-import { TestingServer } from 'zookeeper-server-ts/testing';
 import { freePort } from '../../support/process/free-ports.fixture.ts';
 import { eventually, startProgram } from '../../support/process/program.fixture.ts';
 import { run } from '../../support/process/user.fixture.ts';
-import { isSince } from '../releases.ts';
-import { codeOf, compileManual } from './manual.ts';
+import { codeOf, compilePrograms } from './manual.ts';
 
 const project = inject('project');
-const isOfB727a63 = inject('commit') === 'b727a63';
 
 /** A program that ends by itself. Each line of its output is that text, or matches that pattern. */
 const prints =
@@ -71,7 +68,7 @@ const runsMails = service(
   },
 );
 
-const ITEMS = isSince('bbaebbe1') ? '/queues/work' : '/jobs';
+const ITEMS = '/queues/work';
 
 const runsItems = service(
   0,
@@ -90,18 +87,14 @@ async function passesInVitest({ node, file }) {
   expect(await vitest.exited).toBe(0);
 }
 
-/** How each program is run, or why it isn't. A driver serves every release that has a program of that name. */
+/** How each program is run, or why it isn't. */
 const DRIVERS = {
-  'examples/quick-start.ts': async ({ start, code }) => {
+  'examples/quick-start.ts': async ({ start }) => {
     const program = start();
-    await program.prints('leading, with fencing token');
-    if (code.includes('JobQueue')) {
-      await Promise.all(['importing', 'sending to ann@example.org', 'greeting: hello'].map(program.prints));
-      return expect([await program.stop('SIGTERM'), program.stderr]).toEqual(['SIGTERM', '']);
-    }
-    if (code.includes('closeOnSignals')) expect(await program.stop('SIGTERM')).toBe('SIGTERM');
-    else expect(await program.exited).toBe(0);
-    expect(program.stdout).toMatch(/^leading, .*\nleading no more\n$/);
+    await Promise.all(
+      ['leading, with fencing token', 'importing', 'sending to ann@example.org', 'greeting: hello'].map(program.prints),
+    );
+    expect([await program.stop('SIGTERM'), program.stderr]).toEqual(['SIGTERM', '']);
   },
   'examples/transactions.ts': prints(
     'savings 0, current 100, after 10 transfers',
@@ -122,12 +115,7 @@ const DRIVERS = {
     'alice still reads: true; bob could write: false',
     'from reading to writing: refused',
   ),
-  'examples/queue.ts': (stage) => {
-    // Before fe3923a it chose its victim in advance, and spared one that started too late to do ten jobs.
-    const signal = stage.code.includes('const [alpha] = workers') ? '(SIGKILL|null)' : 'SIGKILL';
-    const killed = new RegExp(`^alpha was killed with jobs in hand: ${signal}$`);
-    return prints(killed, /^200 jobs were put, 200 were done, /)(stage);
-  },
+  'examples/queue.ts': prints('alpha was killed with jobs in hand: SIGKILL', /^200 jobs were put, 200 were done, /),
   'examples/service-discovery.ts': prints(
     'services: greeter',
     'hello from one, hello from two, hello from one',
@@ -158,7 +146,7 @@ const DRIVERS = {
     const before = await runs();
     await eventually(async () => expect(await runs()).toBeGreaterThan(before));
   }),
-  'examples/job-worker.ts': isOfB727a63 ? runsItems : runsMails,
+  'examples/job-worker.ts': runsMails,
   'examples/queue-worker.ts': runsItems,
   'examples/live-configuration.ts': service(
     0,
@@ -169,15 +157,10 @@ const DRIVERS = {
     },
     {
       badData: '/greeter/config',
-      async start({ start, client }) {
+      async start({ start }) {
         const program = start();
         await program.prints('/greeter/config');
-        if (!isOfB727a63) return program;
-        // The releases contradict each other (corrections.md): programs of fe3923a expect this error of `values$`.
-        expect(await program.exited).toBe(1);
-        expect(program.stderr).toContain('DeserializationError');
-        await client.delete('/greeter/config');
-        return start();
+        return program;
       },
     },
   ),
@@ -229,7 +212,6 @@ const DRIVERS = {
     );
     expect(await jest.exited).toBe(0);
   },
-  'examples/peer/main.ts': 'it is a tool of the tests',
 
   'manual/shared.mts': async ({ start }) => {
     const first = start();
@@ -239,25 +221,24 @@ const DRIVERS = {
     await second.prints('leads, with token');
     expect([await second.stop('SIGTERM'), second.stderr]).toEqual(['SIGTERM', '']);
   },
-  'manual/client.mts': prints('CONNECTED, after the start', 'apples: 9'),
-  'manual/znodes.mts': prints('apples 9', 'pears 5', 'plums 8'),
-  'manual/locks.mts': (stage) =>
-    stage.code.includes('while (')
-      ? service('SIGTERM', printsAgain('imported'))(stage)
-      : prints(/^importing with token \d+$/, 'imported')(stage),
-  'manual/catalog.mts': async ({ start }) => {
-    const readers = [start(), start()];
-    await Promise.all(readers.map((reader) => reader.prints('reading')));
-    const writer = start('write');
-    await writer.prints('writing');
-    for (const program of [...readers, writer]) expect(await program.exited).toBe(0);
+  // The session outlasts the wait, so the successor leads only because it can prove that the leader is dead.
+  'manual/failover.mts': async ({ start, client }) => {
+    const first = start();
+    await first.prints('leads with token');
+    const second = start();
+    await eventually(async () => expect(await client.getChildren('/billing/leader')).toHaveLength(2));
+    const killedAt = performance.now();
+    await first.stop('SIGKILL');
+    await second.prints('leads with token');
+    expect(performance.now() - killedAt).toBeLessThan(30_000);
+    expect(await second.stop('SIGTERM')).toBe('SIGTERM');
   },
+  'manual/client.mts': prints('CONNECTED, after the start', 'apples: 9'),
+  'manual/locks.mts': prints(/^importing with token \d+$/, 'imported'),
   'manual/counters.mts': async ({ finish }) =>
     expect((await Promise.all([finish(), finish()])).sort()).toEqual(['invoice 1\n', 'invoice 2\n']),
   'manual/barriers.mts': (stage) =>
     Promise.all([stage, stage, stage].map(prints('waiting for the others', 'testing', 'all have finished'))),
-  'manual/report-now.ts': async ({ finish }) => expect(await finish()).toContain('report for'),
-  'manual/ten.test.ts': passesInVitest,
   'manual/leader.test.mts': passesInVitest,
   'manual/billing.test.mts': passesInVitest,
   'manual/worker.mts': service('SIGTERM', printsAgain('sending invoices')),
@@ -271,10 +252,6 @@ const DRIVERS = {
       await client.delete('/schedules/report-schedule-state');
       return program;
     },
-  }),
-  'manual/daily-report.ts': service('SIGTERM', async ({ program, client }) => {
-    await program.prints('report for');
-    await eventually(async () => expect(await client.getChildren('/shop/jobs/report')).toHaveLength(1));
   }),
   'manual/jobs.mts': runsMails,
   'manual/stream.mts': service('SIGTERM', async ({ client, round }) => {
@@ -383,10 +360,6 @@ const DRIVERS = {
     await store('/routes/shop', round);
     await program.prints(`shop goes to ${round}`);
   }),
-  'manual/balancer.mts': service('SIGTERM', async ({ program, store, round }) => {
-    await store(`/workers/${round}`, '');
-    await program.prints(`balancing over ${[1, 2, 3].slice(0, round).join(', ')}\n`);
-  }),
   'manual/discovery.mts': service('SIGTERM', printsAgain('hello from'), {
     badData: '/services/greeter/stranger',
     start: ({ start, port }) => start(String(port)),
@@ -405,24 +378,6 @@ const DRIVERS = {
     }),
   ),
   'manual/nest-app.mts': service('SIGTERM', printsAgain('sending the report for')),
-  'manual/nest-app.ts': service('SIGTERM', checksOut),
-  'manual/zookeeper-module.mts': service('SIGTERM', checksOut, {
-    start: ({ node }) => node('../manual/dist/nest-app.js'),
-  }),
-  'manual/express-app.ts': service(
-    'SIGTERM',
-    async (stage) => {
-      const { program, answers, store, round } = stage;
-      await answers('GET /settings', `{"maxItems":${round === 1 ? 10 : round - 1}}`);
-      await store('/shop/settings', { maxItems: round });
-      await checksOut(stage);
-      await program.prints("name: 'acquire lock'");
-    },
-    { badData: '/shop/settings', start: ({ node, file }) => node('--import', '../manual/dist/tracing.js', file) },
-  ),
-  'manual/zookeeper.ts': 'it runs as a part of express-app.ts',
-  'manual/settings.ts': 'it runs as a part of express-app.ts',
-  'manual/tracing.ts': 'it runs as a part of express-app.ts',
 };
 
 /** The text of each program of a project, by its name. */
@@ -436,18 +391,15 @@ function programsOf(folder) {
   ]);
 }
 
-const later = inject('nextProject') === undefined ? {} : programsOf(inject('nextProject'));
+it('each driver has its program', () => {
+  expect(Object.keys(DRIVERS).filter((name) => !(name in programsOf(project)))).toEqual([]);
+});
 
-beforeAll(() => compileManual(project));
+beforeAll(() => compilePrograms(project));
 
 it.concurrent.for(Object.entries(programsOf(project)))('%s works', async ([name, code], test) => {
   const drive = DRIVERS[name] ?? expect.unreachable(`${name} needs a driver`);
   test.skip(typeof drive === 'string', drive);
-  // A `main.ts` is only one file of its program.
-  test.skip(
-    later[name] === code && !name.endsWith('/main.ts'),
-    'the next release has the same program, which runs there',
-  );
 
   // The programs ask for short sessions, which a busy machine would end at a time of its own choosing.
   await using server = await TestingServer.start({ minSessionTimeoutMs: 60_000, maxSessionTimeoutMs: 60_000 });
@@ -471,7 +423,6 @@ it.concurrent.for(Object.entries(programsOf(project)))('%s works', async ([name,
     server,
     client,
     port,
-    code,
     file,
     node,
     start: (...words) => node(file, ...words),

@@ -1,9 +1,9 @@
 /** During a deployment, the processes of two versions share a folder, and each of them becomes its host. */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { startProgram } from '../../support/process/program.fixture.ts';
-import { describeSince } from '../releases.ts';
+import { current, released } from '../installed.ts';
 
 /** Its session outlasts the test. So a successor leads only if it can prove that the former leader is dead. */
 const CANDIDATE = `
@@ -14,16 +14,15 @@ const CANDIDATE = `
   lead(client, '/master', ({ token }) => console.log('leads with', String(token)));
   console.log('connected');`;
 
-const project = inject('project');
 /** The working directory decides which packages the program imports. */
-const HOMES = { released: join(project, 'released'), current: project };
+const HOMES = { released, current };
 
-describeSince('7aa7512f', 'a shared folder', () => {
+describe('a shared folder', () => {
   it.each([
     ['released', 'current'],
     ['current', 'released'],
   ])('passes from a killed %s host to a %s one, and back at SIGTERM', async (one, other) => {
-    const folder = mkdtempSync(join(project, 'shared-'));
+    const folder = mkdtempSync(join(current, 'shared-'));
     const start = async (version) => {
       const words = ['--input-type=module', '--eval', CANDIDATE, folder];
       const program = startProgram(process.execPath, words, { cwd: HOMES[version] });

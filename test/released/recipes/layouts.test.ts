@@ -1,10 +1,10 @@
 /**
- * Programs of both versions may work on the same znodes: during an upgrade, or because one of them is never upgraded. So each recipe
+ * Programs of both versions may work on the same znodes during an upgrade. So each recipe
  * still writes what it wrote, and both versions respect what the other one holds.
  */
-import { hostname } from 'node:os';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { TestingServer } from 'zookeeper-server-ts/testing';
+
+import { TestingServer } from 'curator-ts/testing';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { treesOf, versions } from './versions.ts';
 
 let server: TestingServer;
@@ -67,25 +67,16 @@ const uses = {
   'create with compressed': (_r, client) => client.create('/r', { compressed: true, data: 'data '.repeat(100) }),
 };
 
-/** The tree that is right today, where a release wrote a wrong one. */
-function corrected(name, tree, holder) {
-  if (inject('commit') !== '0102efa' || !name.startsWith('InterProcess')) return tree;
-  // Its holder and that of a mutex at the same path both held. Now it also stands in the mutex's line.
-  const added = name === 'InterProcessSemaphoreMutex' ? ['/r/_c_<uuid>-lock-<number>: ephemeral semaphore mutex'] : [];
-  // A lock's znode was empty, so nobody could find its holder.
-  return [...tree, ...added].map((line) => line.replace(/: ephemeral $/, `$&${holder}`)).sort();
-}
-
 describe('what a recipe writes is what it wrote', () => {
-  it.each(Object.entries(uses))('%s', async (name, use) => {
+  it.each(Object.entries(uses))('%s', async (_, use) => {
     const [was, is] = await treesOf(use);
-    expect(is).toEqual(corrected(name, was, `${hostname()}:${process.pid}`));
+    expect(is).toEqual(was);
   });
 
   const locks = Object.entries(uses).filter(([name]) => name.startsWith('InterProcess'));
-  it.each(locks)('%s, with empty default data', async (name, use) => {
+  it.each(locks)('%s, with empty default data', async (_, use) => {
     const [was, is] = await treesOf(use, { defaultData: '' });
-    expect(is).toEqual(corrected(name, was, ''));
+    expect(is).toEqual(was);
   });
 });
 

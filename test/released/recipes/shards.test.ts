@@ -1,12 +1,12 @@
 /** No znode has the plan of `shards`, so both versions must compute the same one from the members. */
-import { expect, it } from 'vitest';
-import { TestingServer } from 'zookeeper-server-ts/testing';
+
+import { TestingServer } from 'curator-ts/testing';
+import { describe, expect, it } from 'vitest';
 import { DEPLOYMENTS, deployShards } from '../../support/recipes/mixed-versions.fixture.ts';
 import { keysOf, ShardOwners } from '../../support/recipes/shard-owners.fixture.ts';
-import { describeSince } from '../releases.ts';
 import { inBothOrders, untilAborted, versions, writesWhatItWrote } from './versions.ts';
 
-describeSince('dd7f5f9', 'shards', () => {
+describe('shards', () => {
   writesWhatItWrote(
     async ({ shards, client }) => {
       const options = { keys: ['acme', 'ü/1 100%', '..'], id: 'http://me:80', settleMs: 0 };
@@ -17,7 +17,6 @@ describeSince('dd7f5f9', 'shards', () => {
       line
         .replace(/(?<=members\/<uuid>_)[\da-f]+/, '<session>')
         .replace(/(?<=claims\/<uuid>_)\S+: ephemeral .*/s, '<claim>: ephemeral <keys>'),
-    ['/r/claims: ', '/r/claims/<uuid>_<claim>: ephemeral <keys>'],
   );
 
   it.each(DEPLOYMENTS)(
@@ -61,7 +60,7 @@ describeSince('dd7f5f9', 'shards', () => {
   });
 });
 
-describeSince('adaec5b', 'the claims of shards', () => {
+describe('the claims of shards', () => {
   const keys = keysOf(40);
 
   writesWhatItWrote(

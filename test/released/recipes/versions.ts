@@ -1,26 +1,21 @@
-/** The client and the recipes of a release and of today, and the znodes that each of them writes. */
+/** The client and the recipes of the release and of today, and the znodes that each of them writes. */
 import { once } from 'node:events';
+import * as current from 'curator-ts';
+import { TestingServer } from 'curator-ts/testing';
 import { expect, it } from 'vitest';
-import * as client from 'zookeeper-client-ts';
-import * as recipes from 'zookeeper-recipes-ts';
-import { TestingServer } from 'zookeeper-server-ts/testing';
-import { importReleased } from '../installed-packages.ts';
+import { importReleased } from '../installed.ts';
 
-type Version = typeof client & typeof recipes;
-type ConnectedVersion = Version & { readonly client: client.CuratorFramework };
+type Version = typeof current;
+type ConnectedVersion = Version & { readonly client: current.CuratorFramework };
 
-export const versions: Record<'released' | 'current', Version> = {
-  released: { ...(await importReleased('zookeeper-client-ts')), ...(await importReleased('zookeeper-recipes-ts')) },
-  current: { ...client, ...recipes },
-};
+export const versions: Record<'released' | 'current', Version> = { released: await importReleased('.'), current };
 
 const withoutIds = (text: string): string =>
   text
     .replace(/[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g, '<uuid>')
-    // A job's serial may end in ten digits too.
-    .replace(/(?<!\d|(@|cancels\/.*-)\w{10})\d{10}$/, '<number>');
+    .replace(/(?<!\d)\d{10}$/, '<number>');
 
-async function treeOf(reader: client.CuratorFramework, path: string): Promise<string[]> {
+async function treeOf(reader: current.CuratorFramework, path: string): Promise<string[]> {
   const { data, stat } = await reader.getData(path);
   const kind = stat.ephemeralOwner === 0n ? '' : 'ephemeral ';
   const children = await reader.getChildren(path);
@@ -30,7 +25,7 @@ async function treeOf(reader: client.CuratorFramework, path: string): Promise<st
 
 /** What the released and the current version have in `/r` after `use`, as one line for each znode. */
 export const treesOf = (
-  use: (version: Version, user: client.CuratorFramework, server: TestingServer) => Promise<unknown>,
+  use: (version: Version, user: current.CuratorFramework, server: TestingServer) => Promise<unknown>,
   options: { readonly defaultData?: string } = {},
 ): Promise<string[][]> =>
   Promise.all(
@@ -61,19 +56,15 @@ export const inBothOrders = (
     await test({ ...versions[one], client: first }, { ...versions[other], client: second }, server);
   });
 
-/**
- * @param mask replaces what differs from run to run
- * @param added the znodes that a release may not have
- */
+/** @param mask replaces what differs from run to run */
 export const writesWhatItWrote = (
   use: (version: ConnectedVersion, server: TestingServer) => Promise<unknown>,
   mask = (line: string) => line,
-  added: readonly string[] = [],
 ) =>
   it('writes the znodes that it wrote', async () => {
     const trees = await treesOf((version, client, server) => use({ ...version, client }, server));
-    const [was = [], is] = trees.map((tree) => tree.map(mask).sort());
-    expect(is).toEqual([...was, ...added.filter((line) => !was.includes(line))].sort());
+    const [was, is] = trees.map((tree) => tree.map(mask).sort());
+    expect(is).toEqual(was);
   });
 
 export const untilAborted = async (signal: AbortSignal): Promise<void> => {

@@ -1,7 +1,6 @@
 /** A writer that loses too often asks for a turn, with a ticket and a gate. Both versions must know those of the other. */
-import { expect } from 'vitest';
+import { describe, expect } from 'vitest';
 import { z } from 'zod';
-import { describeSince } from '../releases.ts';
 import { inBothOrders } from './versions.ts';
 
 const GATE = '_c_00000000-0000-0000-0000-000000000000-write';
@@ -26,7 +25,7 @@ async function namesInTurn(version) {
   return names;
 }
 
-describeSince('dd7f5f9', 'the line of writers', () => {
+describe('the line of writers', () => {
   inBothOrders('a writer waits for the turn of a frozen one, and then deletes its ticket', async (one, other) => {
     await countOf(one).set(0);
     const names = await namesInTurn(one);
