@@ -31,11 +31,29 @@ import {
   type Watcher,
   Znode,
 } from 'zookeeper-client-ts';
-import { BOOKKEEPING, EventSource, ONE_ATTEMPT, onAbort, sequenceSuffix } from 'zookeeper-client-ts/internal';
+import {
+  BOOKKEEPING,
+  EventSource,
+  FRAME_BYTES_MAX_DEFAULT,
+  FRAME_LIMITS,
+  type FrameLimits,
+  ONE_ATTEMPT,
+  onAbort,
+  sequenceSuffix,
+} from 'zookeeper-client-ts/internal';
+import { WORKLOAD, Workload } from '../../client/src/drain/workload.ts';
 import { FakeTree, type FakeZnode } from '../../client/src/operations/fake-tree.fixture.ts';
 import { VirtualClock } from '../../client/src/operations/virtual-clock.fixture.ts';
 
 export const SESSION_TIMEOUT_MS = 10_000;
+
+export const DEFAULT_FRAME_LIMITS: FrameLimits = {
+  requestBytesMax: FRAME_BYTES_MAX_DEFAULT,
+  replyBytesMax: FRAME_BYTES_MAX_DEFAULT,
+  rootBytes: 0,
+  defaultDataBytes: 0,
+  aclOf: () => [],
+};
 
 /** Calls `run` that many microtasks later. */
 export async function afterMicrotasks(count: number, run: () => void): Promise<void> {
@@ -129,6 +147,10 @@ export class FakeClient {
   stateChanges = 0;
   sessionId: SessionId = toSessionId(0n);
   leaseEnd = Number.NEGATIVE_INFINITY;
+  /** There is no grace. */
+  readonly graceEnd = Number.NEGATIVE_INFINITY;
+  readonly [WORKLOAD]: Workload;
+  readonly [FRAME_LIMITS] = DEFAULT_FRAME_LIMITS;
   errorPolicy: 'standard' | 'session' = 'standard';
   /** Called before an operation is executed. May throw: then it isn't. */
   onRequest: (operation: string, path: string) => void = () => undefined;
@@ -144,6 +166,7 @@ export class FakeClient {
   constructor(servers: FakeServers) {
     this.#servers = servers;
     this.clock = servers.clock;
+    this[WORKLOAD] = new Workload(this.clock, (level, line) => this.logged.push(`${level} ${line}`));
   }
 
   /** What recipes take. */
@@ -174,6 +197,8 @@ export class FakeClient {
     return this.#events.on(name, listener);
   }
 
+  readonly onGraceCancelled = () => () => undefined;
+  readonly noteLoss = () => undefined;
   readonly watchScope = { connection: {}, namespace: { toServer: (path: string) => path } };
   readonly zookeeper = { connectString: 'fake:2181' };
   readonly lockData = Buffer.from('default');
