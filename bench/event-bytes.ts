@@ -1,4 +1,5 @@
-import { type Ports, systemPorts } from 'zookeeper-client-ts';
+import type { Ports } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 
 /** Ports that report the size of each watch event: the frames with xid -1. No channel reports them. */
 export function portsCountingEvents(onEvent: (bytes: number) => void): Ports {

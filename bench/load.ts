@@ -15,9 +15,9 @@ import {
   type Operation,
   operations,
   SpecialXid,
-  toError,
   ZERO_ZXID,
 } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 
 /** `quota-multi` is `set` below a quota, with one multi in 100 requests. `million` reads and writes that tree. */
 export const WORKLOADS = ['get', 'set', 'create', 'quota-multi', 'million'] as const;

@@ -1,5 +1,6 @@
 /** The error for data that a program's serializer, schema or function can't read. Streams and recipes share it. */
-import { type Stat, shareClasses } from 'zookeeper-protocol-ts';
+import type { Stat } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import { publishCaught } from './channels/story-channels.ts';
 import { ZooKeeperError } from './errors.ts';
 import { messageOf } from './failure.ts';

@@ -11,7 +11,8 @@
  */
 // A named import would fail on an old Node before the entry point could check the version.
 import diagnostics from 'node:diagnostics_channel';
-import { type KeeperStateName, type SessionId, withJson } from 'zookeeper-protocol-ts';
+import type { KeeperStateName, SessionId } from 'zookeeper-protocol-ts';
+import { withJson } from 'zookeeper-protocol-ts/internal';
 import { publisher } from './channels/publisher.ts';
 import type { ConnectionState } from './connection-state.ts';
 import type { RequestTrace } from './session/request/session-request.ts';

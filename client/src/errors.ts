@@ -12,7 +12,8 @@
  *
  * ZooKeeper's `KeeperException`.
  */
-import { ErrorCode, type ErrorCodeName, errorCodeName, shareClasses } from 'zookeeper-protocol-ts';
+import { ErrorCode, type ErrorCodeName, errorCodeName } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 
 export interface ErrorDetails {
   /** The path as the caller gave it: without the chroot. */

@@ -6,7 +6,7 @@
  * | the program's code, an item | `warn`, in one line             | `error`, with stacks                                |
  * | our work in the background  | nothing                         | `error`; short without a logger if the error is ours |
  */
-import { printable } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import { hasCode, isZooKeeperError } from './errors.ts';
 import { describeFailure, readFailure } from './failure.ts';
 import { isRetryable } from './failure-table.ts';

@@ -2,7 +2,7 @@
 import { promisify } from 'node:util';
 // Its functions are looked up at each call, because the simulator may wrap them later.
 import zlib from 'node:zlib';
-import { shareClasses } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import { InvalidArgumentError } from './errors.ts';
 import type { CompressionProvider } from './operations/compression.ts';
 import { checkOptions, optionNames } from './usage-warnings.ts';

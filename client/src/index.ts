@@ -8,36 +8,34 @@ export {
   type CreateModeName,
   ErrorCode,
   EventType,
-  type GssContext,
-  type GssProvider,
   type Id,
   InvalidPathError,
   isEphemeral,
   isSequential,
   joinPath,
   KeeperState,
-  kerberosProvider,
-  NO_SESSION,
   nameOf,
   OPEN_ACL,
   Permission,
   parentOf,
   READ_ACL,
-  type SaslClientMechanism,
-  type SaslCredentials,
-  type SaslExchange,
-  type SaslStep,
   type SessionId,
   type Stat,
   sequenceOf,
-  toHex,
-  toJson,
-  toSessionId,
-  toZxid,
   validatePath,
   WatcherType,
   type Zxid,
 } from 'zookeeper-protocol-ts';
+export {
+  type GssContext,
+  type GssProvider,
+  kerberosProvider,
+  type SaslClientMechanism,
+  type SaslCredentials,
+  type SaslExchange,
+  type SaslStep,
+  toJson,
+} from 'zookeeper-protocol-ts/internal';
 export type { Authorization } from './connection/credentials.ts';
 export {
   type Attempt,
@@ -66,7 +64,6 @@ export {
   EphemeralLimitError,
   EphemeralOnLocalSessionError,
   type ErrorDetails,
-  errorFromCode,
   FolderError,
   FrameTooLargeError,
   hasCode,
@@ -162,7 +159,6 @@ export {
 } from './schema/schema-set.ts';
 export type { RequestTrace } from './session/request/session-request.ts';
 export type { SessionState } from './session/session.ts';
-export { systemPorts } from './session/tcp-transport.ts';
 export type {
   Clock,
   Connection,

@@ -3,7 +3,7 @@
  * attempt, retry and reason in between is at the level `debug` (CURATOR-272, CURATOR-313, CURATOR-72).
  */
 import setUpDebug from 'debug/src/common.js';
-import { printable } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import { publishCaught } from './channels/story-channels.ts';
 import { checkMethods } from './check-methods.ts';
 import { describeFailure, messageOf, readFailure } from './failure.ts';

@@ -1,4 +1,4 @@
-import { areSimilar } from 'zookeeper-protocol-ts';
+import { areSimilar } from 'zookeeper-protocol-ts/internal';
 
 /**
  * The names that other clients use for our options and events: Curator's builders, `node-zookeeper-client`, `zookeeper`

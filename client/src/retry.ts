@@ -3,7 +3,7 @@
  * or generate randomness, so the same inputs give the same delays. `CuratorFramework.retry` calls it.
  */
 import retry from 'retry';
-import { shareClasses } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import { hasCode, InvalidArgumentError } from './errors.ts';
 
 /** The inputs of a retry policy. */

@@ -2,7 +2,7 @@
  * Detects usage mistakes that types cannot prevent. A definite mistake throws. A probable mistake emits one process
  * warning (`process.on('warning')`, `--trace-warnings`, `--no-warnings`).
  */
-import { isMisreadFlag } from 'zookeeper-protocol-ts';
+import { isMisreadFlag } from 'zookeeper-protocol-ts/internal';
 import { InvalidArgumentError } from './errors.ts';
 import { ITEM_BYTES, WARNED_BYTES_MAX } from './limits.ts';
 import { habitsOf, suggestName } from './name-suggestions.ts';

@@ -5,7 +5,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { connect } from 'zookeeper-client-ts';
-import { setHoldsProcess } from 'zookeeper-protocol-ts';
+import { setHoldsProcess } from 'zookeeper-protocol-ts/internal';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
 /** The environment variable with the server's address. The processes of the test files inherit it. */

@@ -1,7 +1,6 @@
 /// <reference types="node" preserve="true" />
 /// <reference lib="esnext.disposable" preserve="true" />
 export { type Codec, nothing } from './codec.ts';
-export { shareClasses } from './copies.ts';
 export {
   CreateMode,
   type CreateModeName,
@@ -32,11 +31,9 @@ export {
   ZERO_ZXID,
   type Zxid,
 } from './ids.ts';
-export { toJson, withJson } from './json.ts';
 export { JuteReader } from './jute/reader.ts';
 export { JuteWriter } from './jute/writer.ts';
 export { MarshallingError } from './marshalling-error.ts';
-export { isMisreadFlag } from './misread-flag.ts';
 export { isOpCode, OpCode, opCodeName } from './op-code.ts';
 export type { AddWatchRequest, ErrorResponse } from './operations/add-watch.ts';
 export type { AuthPacket, SaslToken } from './operations/auth.ts';
@@ -76,17 +73,6 @@ export {
   sequenceSuffix,
   validatePath,
 } from './path.ts';
-export { printable } from './printable.ts';
-export { holdProcess, letGo, setHoldsProcess } from './process-hold.ts';
-export { propertiesOfJvmFlags } from './properties/jvm-flags.ts';
-export {
-  type LogicalLine,
-  logicalLines,
-  type Property,
-  PropertySyntaxError,
-  readKey,
-  readProperties,
-} from './properties/properties-file.ts';
 export {
   type Acl,
   acl,
@@ -126,29 +112,6 @@ export {
   txnHeader,
   writeTxnBody,
 } from './records/txns.ts';
-export { SaslConversation, SaslLogin, type SaslLoginHandler } from './sasl/conversation.ts';
-export type { SaslEnvironment } from './sasl/digest-md5.ts';
-export {
-  type GssapiOptions,
-  type GssContext,
-  type GssLogin,
-  type GssProvider,
-  type KerberosPackage,
-  kerberosProvider,
-} from './sasl/gssapi.ts';
-export { JaasError, type JaasFile, type JaasModule, jaasAccounts, jaasCredentials, parseJaas } from './sasl/jaas.ts';
-export type { SaslClientMechanism, SaslExchange, SaslServerMechanism, SaslStep } from './sasl/mechanism.ts';
-export {
-  problemOfAccounts,
-  problemOfCredentials,
-  type SaslAccounts,
-  type SaslCredentials,
-  toClientMechanism,
-  toServerMechanism,
-} from './sasl/options.ts';
-export { areSimilar } from './similar-names.ts';
-export { decodeText, isMisread, NOT_UTF8 } from './text.ts';
-export { codeOf, errorsIn, isError, toError } from './thrown.ts';
 export {
   AddWatchMode,
   EventType,

@@ -1,8 +1,11 @@
-/** The entry point `zookeeper-protocol-ts/internal`: what only our other packages need. Any version may change it. */
+/** The entry point `zookeeper-protocol-ts/internal`: what only our other packages need. */
 
 export { Asn1Value } from './asn1.ts';
+export { shareClasses } from './copies.ts';
 export { sequence } from './der.ts';
+export { toJson, withJson } from './json.ts';
 export { HISTORY_LOST, LEASES_PATH } from './lease-promise.ts';
+export { isMisreadFlag } from './misread-flag.ts';
 export { BEYOND_LIMIT, limitedMultiRequest, NO_ROOM, readReplyLimit } from './operations/limited-multi-read.ts';
 export {
   lastWishOf,
@@ -15,7 +18,42 @@ export {
   type Wish,
   wishRecord,
 } from './operations/offers.ts';
-export { wordsOfJvmFlags } from './properties/jvm-flags.ts';
-export { BACKSLASH_REMEDY, linesWithLoneBackslash, toPropertyValue } from './properties/properties-file.ts';
+export { printable } from './printable.ts';
+export { holdProcess, letGo, setHoldsProcess } from './process-hold.ts';
+export { propertiesOfJvmFlags, wordsOfJvmFlags } from './properties/jvm-flags.ts';
+export {
+  BACKSLASH_REMEDY,
+  type LogicalLine,
+  linesWithLoneBackslash,
+  logicalLines,
+  type Property,
+  PropertySyntaxError,
+  readKey,
+  readProperties,
+  toPropertyValue,
+} from './properties/properties-file.ts';
+export { SaslConversation, SaslLogin, type SaslLoginHandler } from './sasl/conversation.ts';
+export type { SaslEnvironment } from './sasl/digest-md5.ts';
+export {
+  type GssapiOptions,
+  type GssContext,
+  type GssLogin,
+  type GssProvider,
+  type KerberosPackage,
+  kerberosProvider,
+} from './sasl/gssapi.ts';
+export { JaasError, type JaasFile, type JaasModule, jaasAccounts, jaasCredentials, parseJaas } from './sasl/jaas.ts';
+export type { SaslClientMechanism, SaslExchange, SaslServerMechanism, SaslStep } from './sasl/mechanism.ts';
+export {
+  problemOfAccounts,
+  problemOfCredentials,
+  type SaslAccounts,
+  type SaslCredentials,
+  toClientMechanism,
+  toServerMechanism,
+} from './sasl/options.ts';
+export { areSimilar } from './similar-names.ts';
 export { TEST_TIME, type TestTime, type TimedHandler, type TimedSession, testTimeOf } from './test-time.ts';
+export { decodeText, isMisread, NOT_UTF8 } from './text.ts';
+export { codeOf, errorsIn, isError, toError } from './thrown.ts';
 export { OWN_VERSION } from './version.ts';

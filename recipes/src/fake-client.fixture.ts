@@ -18,7 +18,6 @@ import {
   type LogEntry,
   type LogLevel,
   type MultiResult,
-  NO_SESSION,
   NodeExistsError,
   NoNodeError,
   nameOf,
@@ -26,7 +25,6 @@ import {
   type SessionId,
   type Stat,
   type TransactionOp,
-  toSessionId,
   type WatchedEvent,
   type Watcher,
   Znode,
@@ -37,9 +35,11 @@ import {
   FRAME_BYTES_MAX_DEFAULT,
   FRAME_LIMITS,
   type FrameLimits,
+  NO_SESSION,
   ONE_ATTEMPT,
   onAbort,
   sequenceSuffix,
+  toSessionId,
 } from 'zookeeper-client-ts/internal';
 import { WORKLOAD, Workload } from '../../client/src/drain/workload.ts';
 import { FakeTree, type FakeZnode } from '../../client/src/operations/fake-tree.fixture.ts';

@@ -1,7 +1,6 @@
 export { type AdminServerConfig, ConfigError, type PrometheusConfig, type ServerConfig } from './config/config.ts';
 export type { AuthenticationConfig, ClientSaslConfig, QuorumSaslConfig } from './config/sasl-config.ts';
 export type { ServerTlsOptions, TlsConfig, TlsStore } from './config/tls-options.ts';
-export { InvariantError } from './invariant.ts';
 export { AdminServerError } from './node/admin-http.ts';
 export type { HttpHandler, HttpVisitor, RelayedConnection, RelayHandler } from './node/http/http-handler.ts';
 export { parseZooCfg } from './node/parse-zoo-cfg.ts';
@@ -32,5 +31,4 @@ export type {
 } from './ports.ts';
 export { Server } from './server.ts';
 export type { ServerOptions } from './server-options.ts';
-export { MemoryDisk } from './storage/memory-disk.ts';
 export { StorageError } from './storage/storage-error.ts';

@@ -2,7 +2,7 @@
  * Assertions that also run in production. A broken invariant means a bug or corrupted memory. The server then stops,
  * because a wrong answer from a coordination service is worse than none.
  */
-import { shareClasses } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 
 /** An internal assertion failed. The server never continues after this error. */
 export class InvariantError extends Error {

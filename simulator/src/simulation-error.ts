@@ -1,4 +1,4 @@
-import { shareClasses } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 
 /**
  * - `CHECK_FAILED`: `always` or `eventually` did not hold, or the test's body threw.

@@ -1,6 +1,6 @@
 // A named import would fail on an old Node before the entry point could check the version.
 import diagnostics from 'node:diagnostics_channel';
-import { withJson } from 'zookeeper-protocol-ts';
+import { withJson } from 'zookeeper-protocol-ts/internal';
 
 /** A channel for messages of one type. The message is built only if there is a subscriber. */
 export function publisher<Message extends object>(name: string): (toMessage: () => Message) => void {

@@ -1,14 +1,14 @@
 /** Turns the Java client's properties (`ZKClientConfig`) into options of the shell. A security setting is followed or refused by name. */
 import { pathToFileURL } from 'node:url';
 import {
+  BACKSLASH_REMEDY,
   type GssProvider,
   jaasCredentials,
   parseJaas,
   printable,
   type SaslCredentials,
   toError,
-} from 'zookeeper-protocol-ts';
-import { BACKSLASH_REMEDY } from 'zookeeper-protocol-ts/internal';
+} from 'zookeeper-protocol-ts/internal';
 import { type TlsOptions, toConnectionOptions } from '../tls/tls-options.ts';
 import { type ClientProperties, readText } from './client-properties.ts';
 import type { ShellOptions } from './commands/shell-options.ts';

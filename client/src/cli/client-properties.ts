@@ -1,7 +1,13 @@
 /** The Java client's properties: `-Dname=value` in `CLIENT_JVMFLAGS` and `JVMFLAGS`, and the file of `-client-configuration`, which wins. */
 import { readFileSync } from 'node:fs';
-import { decodeText, PropertySyntaxError, propertiesOfJvmFlags, readProperties, toError } from 'zookeeper-protocol-ts';
-import { linesWithLoneBackslash } from 'zookeeper-protocol-ts/internal';
+import {
+  decodeText,
+  linesWithLoneBackslash,
+  PropertySyntaxError,
+  propertiesOfJvmFlags,
+  readProperties,
+  toError,
+} from 'zookeeper-protocol-ts/internal';
 import { CommandError } from './commands/command-error.ts';
 
 export class ClientProperties {

@@ -2,7 +2,8 @@
  * What the tab key offers: names of commands for the first word of a line, and paths for a word that begins with `/`
  * (Apache ZooKeeper's `JLineZNodeCompleter`).
  */
-import { joinPath, parentOf, printable } from 'zookeeper-protocol-ts';
+import { joinPath, parentOf } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import { isZooKeeperError } from '../errors.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 

@@ -5,7 +5,7 @@
 import { appendFileSync, chmodSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { codeOf } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 
 /** How many lines are kept. The file may grow to twice as many before it is cut. */
 const LINES_MAX = 5000;

@@ -6,8 +6,7 @@
 import { constants } from 'node:os';
 import { addAbortSignal } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { toError } from 'zookeeper-protocol-ts';
-import { OWN_VERSION } from 'zookeeper-protocol-ts/internal';
+import { OWN_VERSION, toError } from 'zookeeper-protocol-ts/internal';
 import { announceKill } from '../exit/before-kill.ts';
 import { configure } from './client-configuration.ts';
 import { ClientProperties } from './client-properties.ts';

@@ -1,7 +1,7 @@
 /** Lines of UTF-8 that come through a pipe or out of a file. */
 import { isUtf8 } from 'node:buffer';
 import type { Readable } from 'node:stream';
-import { decodeText, NOT_UTF8, toError } from 'zookeeper-protocol-ts';
+import { decodeText, NOT_UTF8, toError } from 'zookeeper-protocol-ts/internal';
 import { CommandError } from './commands/command-error.ts';
 
 /**

@@ -8,7 +8,8 @@
  *     event  = { "event": { "type", "state", "path"? } }
  */
 import type { Writable } from 'node:stream';
-import { EventType, eventTypeName, keeperStateName, printable, toHex } from 'zookeeper-protocol-ts';
+import { EventType, eventTypeName, keeperStateName, toHex } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import type { Answer } from './commands/command.ts';
 import type { Failure } from './commands/command-error.ts';

@@ -1,7 +1,6 @@
 /** What the shell shares with `zkconsole`. This is not a public API. */
 
-export { decodeText, isMisread, NOT_UTF8 } from 'zookeeper-protocol-ts';
-export { OWN_VERSION as VERSION } from 'zookeeper-protocol-ts/internal';
+export { decodeText, isMisread, NOT_UTF8, OWN_VERSION as VERSION } from 'zookeeper-protocol-ts/internal';
 export { toHostList } from '../ensemble/ensemble-config.ts';
 export { hostName, parseConnectString } from '../session/connect-string.ts';
 export { withTls } from '../tls/tls-transport.ts';

@@ -3,7 +3,7 @@
  * is printed while the user types, the prompt is redrawn below it.
  */
 import type { Readable } from 'node:stream';
-import { isMisread } from 'zookeeper-protocol-ts';
+import { isMisread } from 'zookeeper-protocol-ts/internal';
 import { CommandError } from './commands/command-error.ts';
 import { complete } from './completion.ts';
 import type { HistoryFile } from './history-file.ts';

@@ -1,6 +1,6 @@
 /** How a second client reaches what a first one reaches, and no more. The mounted console has such a client. */
 
-import type { SaslCredentials } from 'zookeeper-protocol-ts';
+import type { SaslCredentials } from 'zookeeper-protocol-ts/internal';
 import type { Renewable } from '../asking-transport.ts';
 import type { Transport } from '../session/transport.ts';
 import type { Authorization } from './credentials.ts';

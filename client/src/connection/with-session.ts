@@ -5,7 +5,8 @@
  * Invariants: a scope sends requests only in its own session, and at most one run of the work is active.
  */
 
-import { KeeperState, type SessionId, shareClasses, toHex } from 'zookeeper-protocol-ts';
+import { KeeperState, type SessionId, toHex } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import { rejectAtCallSite } from '../call-site.ts';
 import { publishCaught } from '../channels/story-channels.ts';
 import { ClientClosedError, closedMeanwhile, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';

@@ -18,7 +18,8 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import { type Server, Socket } from 'node:net';
 import { dirname, join } from 'node:path';
-import { codeOf, PASSWORD_BYTES, toSessionId } from 'zookeeper-protocol-ts';
+import { PASSWORD_BYTES, toSessionId } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 import type { SessionKey } from '../session/session-options.ts';
 
 /** What a look at a sign has shown. */

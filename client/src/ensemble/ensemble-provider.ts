@@ -2,7 +2,7 @@
  * Where a client gets its connect string from (Curator's `EnsembleProvider`). It is asked for each new session, and
  * every second while there is no connection: an ensemble may have moved.
  */
-import { shareClasses } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import { parseConnectString } from '../session/connect-string.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 

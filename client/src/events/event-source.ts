@@ -2,7 +2,7 @@
  * The typed event emitter behind `ZooKeeper.on` and `CuratorFramework.on`. If a listener throws, the error is reported
  * and the other listeners still run.
  */
-import { shareClasses } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import { outsideLocks } from '../async-scopes.ts';
 import { publishCaught } from '../channels/story-channels.ts';
 import { InvalidArgumentError } from '../errors.ts';

@@ -1,7 +1,7 @@
 /** The socket of a connection, after the event loop has stopped. Node still sends a write at once if no other one waits. */
 import { readSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { codeOf } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 import { SocketConnection } from '../session/tcp-transport.ts';
 import { type Connection, INNERMOST } from '../session/transport.ts';
 

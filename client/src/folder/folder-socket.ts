@@ -1,5 +1,5 @@
 import { Socket } from 'node:net';
-import { codeOf } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 
 type Written = (error?: Error | null) => void;
 

@@ -1,5 +1,5 @@
 /** The names with which Curator's programs begin. */
-import { shareClasses } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import type { Lifecycle } from '../connection/framework-connection.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { RetryPolicy } from '../retry.ts';

@@ -2,7 +2,7 @@
  * Compresses data on writes and decompresses it on reads (Curator's `CompressionProvider`). A znode does not record
  * whether it is compressed. Writers and readers must agree, per call or for the whole client.
  */
-import { shareClasses } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import { ZooKeeperError } from '../errors.ts';
 import { toBytes } from '../zookeeper/arguments.ts';
 

@@ -12,9 +12,9 @@ import {
   isEphemeral,
   isSequential,
   joinPath,
-  shareClasses,
   validatePath,
 } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import { InvalidArgumentError, ZooKeeperError } from '../errors.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 

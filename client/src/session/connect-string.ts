@@ -3,8 +3,9 @@
  * (`ConnectStringParser`, `NetUtils`). An IPv6 address needs brackets. The chroot is a path below which all of the
  * client's paths lie. `file:PATH[#/chroot]` names a folder instead.
  */
-import { type InvalidPathError, toError, validatePath } from 'zookeeper-protocol-ts';
+import { type InvalidPathError, validatePath } from 'zookeeper-protocol-ts';
 import { isFolder, splitFolderString, toFolderPath, toFolderString } from 'zookeeper-protocol-ts/folder/internal';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import { InvalidConnectStringError } from '../errors.ts';
 import { nameOfKind } from '../usage-warnings.ts';
 import type { HostAddress } from './transport.ts';

@@ -6,11 +6,10 @@ import {
   OpCode,
   operations,
   replyHeader,
-  type SaslClientMechanism,
-  SaslLogin,
   SpecialXid,
   type Xid,
 } from 'zookeeper-protocol-ts';
+import { type SaslClientMechanism, SaslLogin } from 'zookeeper-protocol-ts/internal';
 import { AuthFailedError } from '../errors.ts';
 import { hostName } from './connect-string.ts';
 import type { RequestWriter } from './request/request-writer.ts';

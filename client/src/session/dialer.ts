@@ -3,7 +3,7 @@
  * they change. So it is looked up for each attempt, and the attempts go from one address to the next: the first one may
  * belong to a server without a quorum.
  */
-import { isError } from 'zookeeper-protocol-ts';
+import { isError } from 'zookeeper-protocol-ts/internal';
 import { hasCode, TlsError } from '../errors.ts';
 import { ADVICE_FOR_PATH, isStartOfPath } from './connect-string.ts';
 import {

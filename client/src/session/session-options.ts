@@ -1,12 +1,6 @@
 /** The options and callbacks of a session. */
-import type {
-  KeeperState,
-  SaslClientMechanism,
-  SessionId,
-  SetWatches2Request,
-  WatcherEvent,
-  Zxid,
-} from 'zookeeper-protocol-ts';
+import type { KeeperState, SessionId, SetWatches2Request, WatcherEvent, Zxid } from 'zookeeper-protocol-ts';
+import type { SaslClientMechanism } from 'zookeeper-protocol-ts/internal';
 import type { ServerFeatures } from '../features/server-features.ts';
 import type { Login } from './connection-login.ts';
 import type { GraceKind } from './lease.ts';

@@ -3,7 +3,7 @@
  * closes is not, because a server in an election closes connections too.
  */
 import type { DetailedPeerCertificate } from 'node:tls';
-import { codeOf } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 import { TlsError } from '../errors.ts';
 import type { TlsOptions } from './tls-options.ts';
 

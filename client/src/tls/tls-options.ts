@@ -1,7 +1,7 @@
 /** The option `tls`, checked before the first connection. Node accepts several mistakes silently, such as a file name for `ca`. */
 import { createRequire } from 'node:module';
 import type { ConnectionOptions } from 'node:tls';
-import { toError } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions } from '../usage-warnings.ts';
 

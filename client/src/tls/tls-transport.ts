@@ -1,8 +1,8 @@
 /** Connections over TLS. Node verifies the server's chain and name before a connection opens, and nothing falls back to plain text. */
 import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { codeOf, toError } from 'zookeeper-protocol-ts';
 import { isFolder } from 'zookeeper-protocol-ts/folder/internal';
+import { codeOf, toError } from 'zookeeper-protocol-ts/internal';
 import { askingTransport } from '../asking-transport.ts';
 import { InvalidArgumentError, TlsError } from '../errors.ts';
 import { isPromise } from '../events/event-source.ts';

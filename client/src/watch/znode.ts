@@ -1,5 +1,6 @@
 /** A znode as a value. Watch streams emit it, and tests can build one without a server. */
-import { NO_SESSION, type Stat, shareClasses, toJson, toZxid, withJson } from 'zookeeper-protocol-ts';
+import { NO_SESSION, type Stat, toZxid } from 'zookeeper-protocol-ts';
+import { shareClasses, toJson, withJson } from 'zookeeper-protocol-ts/internal';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions, nameOfKind } from '../usage-warnings.ts';
 import { checkPath } from '../zookeeper/arguments.ts';

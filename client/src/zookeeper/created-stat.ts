@@ -1,5 +1,6 @@
 /** The stat of a new znode, for a server whose reply to a create has none. */
-import { NO_SESSION, type SessionId, type Stat, withJson, type Zxid } from 'zookeeper-protocol-ts';
+import { NO_SESSION, type SessionId, type Stat, type Zxid } from 'zookeeper-protocol-ts';
+import { withJson } from 'zookeeper-protocol-ts/internal';
 
 /** Marks the options of a create whose caller ignores the stat. It then costs one round trip on every server. */
 export const IGNORES_STAT = Symbol('ignores stat');

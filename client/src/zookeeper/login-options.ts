@@ -5,7 +5,7 @@ import {
   type SaslClientMechanism,
   type SaslCredentials,
   toClientMechanism,
-} from 'zookeeper-protocol-ts';
+} from 'zookeeper-protocol-ts/internal';
 import { askingTransport, type Renewable } from '../asking-transport.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { Identity, Login } from '../session/connection-login.ts';

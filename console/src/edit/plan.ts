@@ -1,6 +1,6 @@
 /** An edit has two steps. The user confirms a plan's effects; then a fresh plan is carried out. No write is retried. */
-import { type Acl, hasCode, joinPath, Permission, parentOf, toHex, type ZooKeeper } from 'zookeeper-client-ts';
-import { isWriteMark } from 'zookeeper-client-ts/internal';
+import { type Acl, hasCode, joinPath, Permission, parentOf, type ZooKeeper } from 'zookeeper-client-ts';
+import { isWriteMark, toHex } from 'zookeeper-client-ts/internal';
 import type { Edit } from '../api.ts';
 import { isSystemPath } from '../recipe/recognize.ts';
 import { Refusal } from '../refusal.ts';

@@ -8,11 +8,10 @@ import {
   OPEN_ACL,
   RetryNTimes,
   type SaslCredentials,
-  systemPorts,
   type Transport,
   type ZooKeeper,
 } from 'zookeeper-client-ts';
-import { debugLogger } from 'zookeeper-client-ts/internal';
+import { debugLogger, systemPorts } from 'zookeeper-client-ts/internal';
 import { parseConnectString, withTls } from 'zookeeper-client-ts/tools';
 import { Refusal } from '../refusal.ts';
 import { messageOf } from '../wording.ts';

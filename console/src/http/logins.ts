@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { connect, hasCode, type SaslCredentials, systemPorts } from 'zookeeper-client-ts';
-import { debugLogger } from 'zookeeper-client-ts/internal';
+import { connect, hasCode, type SaslCredentials } from 'zookeeper-client-ts';
+import { debugLogger, systemPorts } from 'zookeeper-client-ts/internal';
 import type { Scheme } from '../api.ts';
 import type { EnsembleOptions, Identity } from '../ensemble/link.ts';
 import type { Fields } from '../fields.ts';

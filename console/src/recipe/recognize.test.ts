@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { nameOf, parentOf, toSessionId, Znode } from 'zookeeper-client-ts';
+import { nameOf, parentOf, Znode } from 'zookeeper-client-ts';
+import { toSessionId } from 'zookeeper-client-ts/internal';
 import { type LookUp, MISSING, type Summary } from '../znode/summary.ts';
 import { recognize } from './recognize.ts';
 import { survey } from './survey.ts';

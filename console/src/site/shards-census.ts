@@ -1,5 +1,6 @@
 /** Reads who owns the keys of `shards`. `docs/internals/znodes.md` describes the znodes. */
-import { hasCode, isRetryable, joinPath, toHex, toSessionId, type ZooKeeper } from 'zookeeper-client-ts';
+import { hasCode, isRetryable, joinPath, type ZooKeeper } from 'zookeeper-client-ts';
+import { toHex, toSessionId } from 'zookeeper-client-ts/internal';
 import { unescaped } from '../wording.ts';
 import { ownerOf, readProblemOf } from '../znode/summary.ts';
 import { inBatches } from '../znode/walk.ts';

@@ -1,4 +1,4 @@
-import { toHex } from 'zookeeper-client-ts';
+import { toHex } from 'zookeeper-client-ts/internal';
 import type { Attention, Query, Recipe, RecipeList, Report, Selected, Trouble } from '../api.ts';
 import type { Link } from '../ensemble/link.ts';
 import { problemOfPath } from '../fields.ts';

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Acl, type CuratorFramework, toHex, type Znode } from 'zookeeper-client-ts';
+import type { Acl, CuratorFramework, Znode } from 'zookeeper-client-ts';
+import { toHex } from 'zookeeper-client-ts/internal';
 import type { Query, Selected } from '../api.ts';
 import { toContent } from '../znode/content.ts';
 import { MASK } from '../znode/secrets.ts';

@@ -1,5 +1,5 @@
-import { hasCode, isRetryable, type Stat, toHex, type Watcher, type ZooKeeper } from 'zookeeper-client-ts';
-import { isOtherData, isWriteMark } from 'zookeeper-client-ts/internal';
+import { hasCode, isRetryable, type Stat, type Watcher, type ZooKeeper } from 'zookeeper-client-ts';
+import { isOtherData, isWriteMark, toHex } from 'zookeeper-client-ts/internal';
 import { messageOf } from '../wording.ts';
 
 /** What the console keeps of a znode that is not selected. */

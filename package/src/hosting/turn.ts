@@ -8,8 +8,8 @@
 import { once } from 'node:events';
 import { closeSync, constants, openSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { codeOf } from 'zookeeper-protocol-ts';
 import { type RunFolder, withShortPath } from 'zookeeper-protocol-ts/folder/internal';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 
 export interface Turn {
   onServing(): void;

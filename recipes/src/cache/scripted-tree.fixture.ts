@@ -5,10 +5,10 @@ import {
   parentOf,
   type Stat,
   type TreeChange,
-  toZxid,
   type WatchStreamOptions,
   type Znode,
 } from 'zookeeper-client-ts';
+import { toZxid } from 'zookeeper-client-ts/internal';
 import { type FakeClient, FakeServers, settle } from '../fake-client.fixture.ts';
 
 /** A tree stream that tells what the test says. */

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { NO_SESSION, toSessionId } from 'zookeeper-client-ts';
-import { EventSource } from 'zookeeper-client-ts/internal';
+import { EventSource, NO_SESSION, toSessionId } from 'zookeeper-client-ts/internal';
 import { FakeServers, settle } from '../fake-client.fixture.ts';
 import type { ChildData } from './curator-cache.ts';
 import type { PathChildrenCache, PathChildrenCacheEvents } from './path-children-cache.ts';

@@ -6,8 +6,8 @@
  * too. At all other times a deletion shows at once.
  */
 
-import { type CuratorFramework, NO_SESSION } from 'zookeeper-client-ts';
-import { inBackground } from 'zookeeper-client-ts/internal';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { inBackground, NO_SESSION } from 'zookeeper-client-ts/internal';
 import { mayBeIgnored } from '../lifecycle/error-events.ts';
 import { canWrite } from '../waiting/outage.ts';
 import { type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';

@@ -14,7 +14,6 @@ import {
   type SessionId,
   type Stat,
   type Timer,
-  toHex,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
 import {
@@ -25,6 +24,7 @@ import {
   optionNames,
   shareClasses,
   startLimit,
+  toHex,
   withHabits,
 } from 'zookeeper-client-ts/internal';
 import { ACQUIRE_HABITS } from '../habits/redlock.ts';

@@ -3,11 +3,11 @@ import {
   BadVersionError,
   ConnectionLossError,
   hasCode,
-  NO_SESSION,
   NoAuthError,
   NoNodeError,
   OperationTimeoutError,
 } from 'zookeeper-client-ts';
+import { NO_SESSION } from 'zookeeper-client-ts/internal';
 import { type FakeClient, FakeServers, settle } from '../fake-client.fixture.ts';
 import { ServiceDiscovery, type ServiceDiscoveryOptions } from './service-discovery.ts';
 import { makeServiceInstance, type ServiceInstance, type ServiceType } from './service-instance.ts';

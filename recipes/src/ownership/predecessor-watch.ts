@@ -2,7 +2,8 @@
  * A waiter's watches on the contenders that block it. It watches at most two, so a release wakes two waiters and not
  * the herd. It uses getData, which unlike exists sets no watch on a missing znode.
  */
-import { type CuratorFramework, EventType, hasCode, joinPath, NO_SESSION, nameOf, toHex } from 'zookeeper-client-ts';
+import { type CuratorFramework, EventType, hasCode, joinPath, nameOf } from 'zookeeper-client-ts';
+import { NO_SESSION, toHex } from 'zookeeper-client-ts/internal';
 import { type FirstInLine, shorten, toContender } from '../call/acquire-timeout.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { SEMAPHORE_MUTEX } from './contender-names.ts';

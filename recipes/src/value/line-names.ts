@@ -9,8 +9,8 @@
  *
  * An ephemeral znode can have no children. Its line stands beside it, and the first digits are the end of its czxid.
  */
-import { joinPath, NO_SESSION, parentOf, type Stat, type Zxid } from 'zookeeper-client-ts';
-import { BY_RECIPE } from 'zookeeper-client-ts/internal';
+import { joinPath, parentOf, type Stat, type Zxid } from 'zookeeper-client-ts';
+import { BY_RECIPE, NO_SESSION } from 'zookeeper-client-ts/internal';
 
 export interface LineNames {
   readonly folder: string;

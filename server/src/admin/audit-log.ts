@@ -1,4 +1,5 @@
-import { type Acl, type Id, Permission, printable, type SessionId, toHex } from 'zookeeper-protocol-ts';
+import { type Acl, type Id, Permission, type SessionId, toHex } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import { log, type Machine, type RunLog } from '../ports.ts';
 import { userOf, withoutHashes } from '../tree/permissions.ts';
 

@@ -1,4 +1,4 @@
-import { isError } from 'zookeeper-protocol-ts';
+import { isError } from 'zookeeper-protocol-ts/internal';
 
 /** Describes what a word, a command or a handler has thrown. Never throws, whatever the value is. */
 export function failureText(thrown: unknown): string {

@@ -1,4 +1,5 @@
-import { NO_SESSION, printable, toHex } from 'zookeeper-protocol-ts';
+import { NO_SESSION, toHex } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import { shortNameOf } from './connection-statistics.ts';
 import { Decimal } from './decimal.ts';
 import { monitorValues } from './monitor.ts';

@@ -1,4 +1,4 @@
-import { printable } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import { Decimal } from './decimal.ts';
 
 /** A value of an answer. Session ids are `bigint`: they don't fit a double, and are written as exact integers. */

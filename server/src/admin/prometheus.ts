@@ -1,4 +1,4 @@
-import { printable } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import type { Machine, Millis, Space } from '../ports.ts';
 import { Decimal } from './decimal.ts';
 import type { SummarySet } from './metrics.ts';

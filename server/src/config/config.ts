@@ -1,4 +1,5 @@
-import { FRAME_BYTES_MAX_DEFAULT, shareClasses, toServerId } from 'zookeeper-protocol-ts';
+import { FRAME_BYTES_MAX_DEFAULT, toServerId } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import type { Ensemble } from '../ensemble.ts';
 import type { Address, Millis } from '../ports.ts';
 import { CONNECTION_THROTTLE_DEFAULTS, type ConnectionThrottleLimits } from '../session/connection-throttle.ts';

@@ -1,5 +1,5 @@
 /** Names the accounts that are closed because their password is empty. The checks of a login refuse them. */
-import type { SaslAccounts } from 'zookeeper-protocol-ts';
+import type { SaslAccounts } from 'zookeeper-protocol-ts/internal';
 import type { Hash } from '../ports.ts';
 import { digestId } from '../request/authenticate.ts';
 import type { ServerConfig } from './config.ts';

@@ -2,8 +2,7 @@
  * Paths of Windows in a zoo.cfg, such as `dataDir=C:\zookeeper\data`. Java reads that as `C:zookeeperdata`, and so have
  * all our releases. A server may have its data there, so we warn, and never correct the path.
  */
-import { printable } from 'zookeeper-protocol-ts';
-import { BACKSLASH_REMEDY } from 'zookeeper-protocol-ts/internal';
+import { BACKSLASH_REMEDY, printable } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from './config.ts';
 import type { Setting } from './settings.ts';
 

@@ -5,7 +5,7 @@ import {
   type SaslAccounts,
   type SaslCredentials,
   type SaslEnvironment,
-} from 'zookeeper-protocol-ts';
+} from 'zookeeper-protocol-ts/internal';
 import type { Hash, Random } from '../ports.ts';
 
 /**

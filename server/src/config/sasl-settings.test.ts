@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { toClientMechanism } from 'zookeeper-protocol-ts';
+import { toClientMechanism } from 'zookeeper-protocol-ts/internal';
 import { systemHash } from '../node/system-hash.ts';
 import { completeConfig } from './config.ts';
 import { saslEnvironment } from './sasl-config.ts';

@@ -7,7 +7,7 @@ import {
   jaasCredentials,
   parseJaas,
   type SaslAccounts,
-} from 'zookeeper-protocol-ts';
+} from 'zookeeper-protocol-ts/internal';
 import { parseKerberosName } from '../tree/kerberos-name.ts';
 import { ConfigError } from './config.ts';
 import {

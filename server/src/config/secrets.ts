@@ -1,5 +1,5 @@
 /** Hides the secrets of a configuration from everybody who can reach the AdminServer. */
-import { logicalLines, readKey } from 'zookeeper-protocol-ts';
+import { logicalLines, readKey } from 'zookeeper-protocol-ts/internal';
 
 const MASK = '********';
 

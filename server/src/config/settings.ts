@@ -1,5 +1,4 @@
-import { PropertySyntaxError, readProperties } from 'zookeeper-protocol-ts';
-import { linesWithLoneBackslash } from 'zookeeper-protocol-ts/internal';
+import { linesWithLoneBackslash, PropertySyntaxError, readProperties } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from './config.ts';
 import type { ConfigDraft } from './draft.ts';
 import { JAVA_PROPERTIES, PROPERTY_PREFIX } from './java-properties.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { propertiesOfJvmFlags } from 'zookeeper-protocol-ts';
+import { propertiesOfJvmFlags } from 'zookeeper-protocol-ts/internal';
 import { parseZooCfg } from './zoo-cfg.ts';
 
 const stores = (family: string) => [`${family}.keyStore.location=/k`, `${family}.trustStore.location=/t`];

@@ -2,7 +2,7 @@
  * Explains a setting that neither Apache ZooKeeper nor this server reads. Guides and images spread such names, so they
  * don't stop the start. If one sounds like a protection, the warning names the setting that gives it.
  */
-import { areSimilar } from 'zookeeper-protocol-ts';
+import { areSimilar } from 'zookeeper-protocol-ts/internal';
 import { JAVA_PROPERTIES, PROPERTY_PREFIX } from './java-properties.ts';
 import { ZOO_CFG_KEYS } from './keys.ts';
 import { SASL_KEYS } from './sasl-settings.ts';

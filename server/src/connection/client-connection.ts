@@ -13,14 +13,19 @@ import {
   NO_SESSION,
   OpCode,
   PASSWORD_BYTES,
-  type SaslConversation,
   type SessionId,
   SpecialXid,
   toXid,
   type Xid,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import { HISTORY_LOST, type Notice, noticeRecord, OFFERS_CODE } from 'zookeeper-protocol-ts/internal';
+import {
+  HISTORY_LOST,
+  type Notice,
+  noticeRecord,
+  OFFERS_CODE,
+  type SaslConversation,
+} from 'zookeeper-protocol-ts/internal';
 import { ConnectionStatistics } from '../admin/connection-statistics.ts';
 import {
   FOUR_LETTER_WORD_BYTES,

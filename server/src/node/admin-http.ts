@@ -1,6 +1,6 @@
 import { createServer, type Server as HttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { shareClasses, toError } from 'zookeeper-protocol-ts';
+import { shareClasses, toError } from 'zookeeper-protocol-ts/internal';
 import { commandLinks, runCommand } from '../admin/commands.ts';
 import { failureText } from '../admin/failure-text.ts';
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from '../admin/prometheus.ts';

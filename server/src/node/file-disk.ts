@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { codeOf, toError } from 'zookeeper-protocol-ts';
 import { patiently } from 'zookeeper-protocol-ts/folder/internal';
+import { codeOf, toError } from 'zookeeper-protocol-ts/internal';
 import type { Disk, DiskFile, Done, Space } from '../ports.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { DATA_FILE_MODE, DATA_FOLDER_MODE } from './file-modes.ts';

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { decodeText, toError } from 'zookeeper-protocol-ts';
+import { decodeText, toError } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config/config.ts';
 
 /** @param place the line that names the file, if there is one @throws ConfigError */

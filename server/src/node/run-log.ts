@@ -1,4 +1,4 @@
-import { printable } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import { AUDIT_LOGGER, VALUE_LENGTH_MAX } from '../admin/audit-log.ts';
 import type { RunLog, RunLogFields, RunLogLevel } from '../ports.ts';
 import type { LineOutput } from './run-log-output.ts';

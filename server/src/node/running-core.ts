@@ -1,5 +1,6 @@
 import { promisify } from 'node:util';
-import { toError, toHex } from 'zookeeper-protocol-ts';
+import { toHex } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import { CommandRefusal } from '../admin/backup-access.ts';
 import { ServerMetrics } from '../admin/metrics.ts';
 import { type Backup, installBackup, requireRestorable } from '../admin/restore.ts';

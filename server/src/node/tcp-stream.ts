@@ -1,5 +1,5 @@
 import type * as net from 'node:net';
-import { holdProcess, letGo } from 'zookeeper-protocol-ts';
+import { holdProcess, letGo } from 'zookeeper-protocol-ts/internal';
 import type { Address, Stream, StreamHandler, TlsReport } from '../ports.ts';
 import { countBuffered } from './spent-buffers.ts';
 import { clearTimeout, nextTick, setTimeout } from './time/real-timers.ts';

@@ -1,6 +1,6 @@
 import type { LookupAddress } from 'node:dns';
 import * as net from 'node:net';
-import { errorsIn, holdProcess, letGo } from 'zookeeper-protocol-ts';
+import { errorsIn, holdProcess, letGo } from 'zookeeper-protocol-ts/internal';
 import { isAnyAddress } from '../config/config.ts';
 import type {
   Address,

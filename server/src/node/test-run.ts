@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import * as nodeTest from 'node:test';
-import { codeOf, setHoldsProcess } from 'zookeeper-protocol-ts';
+import { codeOf, setHoldsProcess } from 'zookeeper-protocol-ts/internal';
 
 /**
  * Stops servers and clients from keeping the process alive after the last test. Otherwise a failed test that skips

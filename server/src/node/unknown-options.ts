@@ -1,4 +1,4 @@
-import { areSimilar, isMisreadFlag } from 'zookeeper-protocol-ts';
+import { areSimilar, isMisreadFlag } from 'zookeeper-protocol-ts/internal';
 import { ConfigError, completeConfig } from '../config/config.ts';
 
 /** Maps option names from zoo.cfg, Curator and other servers to ours. */

@@ -1,14 +1,10 @@
+import { ErrorCode, MarshallingError, operations, toHex, ZERO_ZXID } from 'zookeeper-protocol-ts';
 import {
-  ErrorCode,
-  MarshallingError,
-  operations,
   SaslConversation,
   type SaslServerMechanism,
   type SaslStep,
-  toHex,
   toServerMechanism,
-  ZERO_ZXID,
-} from 'zookeeper-protocol-ts';
+} from 'zookeeper-protocol-ts/internal';
 import { type AuthenticationConfig, type ClientSaslConfig, saslEnvironment } from '../config/sasl-config.ts';
 import type { ClientConnection } from '../connection/client-connection.ts';
 import type { RateLimitedLog } from '../connection/rate-limited-log.ts';

@@ -1,4 +1,5 @@
-import { isError, JuteWriter, QuorumPacketType, quorumPacket, type Zxid } from 'zookeeper-protocol-ts';
+import { JuteWriter, QuorumPacketType, quorumPacket, type Zxid } from 'zookeeper-protocol-ts';
+import { isError } from 'zookeeper-protocol-ts/internal';
 import type { Database } from '../database.ts';
 import { InvariantError } from '../invariant.ts';
 import type { Clock, RunLog } from '../ports.ts';

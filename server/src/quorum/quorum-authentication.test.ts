@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { type GssContext, toServerId } from 'zookeeper-protocol-ts';
+import { toServerId } from 'zookeeper-protocol-ts';
+import type { GssContext } from 'zookeeper-protocol-ts/internal';
 import type { QuorumSaslConfig } from '../config/sasl-config.ts';
 import { FakeStream } from '../connection/fake-network.fixture.ts';
 import { Ensemble } from '../ensemble.ts';

@@ -1,12 +1,12 @@
+import { FrameReader } from 'zookeeper-protocol-ts';
 import {
-  FrameReader,
   type SaslClientMechanism,
   SaslConversation,
   SaslLogin,
   type SaslServerMechanism,
   toClientMechanism,
   toServerMechanism,
-} from 'zookeeper-protocol-ts';
+} from 'zookeeper-protocol-ts/internal';
 import { type QuorumSaslConfig, saslEnvironment } from '../config/sasl-config.ts';
 import { HandshakeDeadlines } from '../connection/handshake-deadlines.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';

@@ -1,4 +1,5 @@
-import { isError, JuteWriter, MarshallingError, type Zxid } from 'zookeeper-protocol-ts';
+import { JuteWriter, MarshallingError, type Zxid } from 'zookeeper-protocol-ts';
+import { isError } from 'zookeeper-protocol-ts/internal';
 import { LearnerStatistics } from '../admin/learner-statistics.ts';
 import { assert, InvariantError } from '../invariant.ts';
 import type { Millis, Stream, StreamHandler } from '../ports.ts';

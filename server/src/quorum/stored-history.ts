@@ -1,4 +1,5 @@
-import { toError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { ServerMetrics } from '../admin/metrics.ts';
 import { bufferSizesFor } from '../config/buffer-sizes.ts';
 import type { ServerConfig } from '../config/config.ts';

@@ -1,4 +1,5 @@
-import { JuteWriter, toError, toHex, toZxid, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { JuteWriter, toHex, toZxid, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Disk, DiskFile, Done } from '../ports.ts';
 import { ADLER32_EMPTY, adler32 } from './adler32.ts';
 import { logsFrom, logsInOrder } from './log-replay.ts';

@@ -1,4 +1,5 @@
-import { counterOf, epochOf, OpCode, toError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { counterOf, epochOf, OpCode, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { ByteRange } from '../byte-range.ts';
 import { InvariantError } from '../invariant.ts';
 import type { Disk, DiskFile, Done } from '../ports.ts';

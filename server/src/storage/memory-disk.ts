@@ -1,4 +1,4 @@
-import { shareClasses, toError } from 'zookeeper-protocol-ts';
+import { shareClasses, toError } from 'zookeeper-protocol-ts/internal';
 import type { Disk, DiskFile, Done } from '../ports.ts';
 
 /** What a {@link MemoryDisk} is about to do. */

@@ -1,4 +1,5 @@
-import { toError, toHex } from 'zookeeper-protocol-ts';
+import { toHex } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Database } from '../database.ts';
 import type { RunLog } from '../ports.ts';
 import { type Recovered, type RecoveryOptions, recover } from './recovery.ts';

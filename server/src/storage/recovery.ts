@@ -1,4 +1,5 @@
-import { isError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { isError } from 'zookeeper-protocol-ts/internal';
 import { ByteRange } from '../byte-range.ts';
 import { Database } from '../database.ts';
 import { Fifo } from '../fifo.ts';

@@ -1,4 +1,5 @@
-import { codeOf, type Zxid } from 'zookeeper-protocol-ts';
+import type { Zxid } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 import type { Disk, DiskFile, Done } from '../ports.ts';
 import { logsFrom, logsInOrder } from './log-replay.ts';
 import { compressionOf, SECTION_END, type SnapshotName, snapshotsIn } from './snapshot-format.ts';

@@ -5,7 +5,8 @@
  *     used=true|false
  *     members=<server numbers, separated by commas>
  */
-import { type ServerId, toError, toServerId } from 'zookeeper-protocol-ts';
+import { type ServerId, toServerId } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Disk, Done, Random, RunLog } from '../ports.ts';
 import { readText, replaceFile } from './steps.ts';
 

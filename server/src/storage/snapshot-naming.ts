@@ -4,7 +4,8 @@
  *
  * A name may be lower than that without being wrong: Apache ZooKeeper applies transactions while it writes the file.
  */
-import { counterOf, toError, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { counterOf, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Disk, DiskFile } from '../ports.ts';
 import { CONFIG_PATH } from '../tree/data-tree.ts';
 import { logsInOrder } from './log-replay.ts';

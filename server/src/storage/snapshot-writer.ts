@@ -1,4 +1,5 @@
-import { JuteWriter, toError, type Zxid } from 'zookeeper-protocol-ts';
+import { JuteWriter, type Zxid } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Database } from '../database.ts';
 import { assertNever } from '../invariant.ts';
 import type { Disk, DiskFile, Done } from '../ports.ts';

@@ -1,4 +1,5 @@
-import { toError, type Zxid } from 'zookeeper-protocol-ts';
+import type { Zxid } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Database } from '../database.ts';
 import type { Disk, Done, RunLog } from '../ports.ts';
 import { PERSISTED_STAT_BYTES } from '../tree/znode.ts';

@@ -1,4 +1,4 @@
-import { toError } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Disk, DiskFile, Done } from '../ports.ts';
 
 /** One piece of work on a disk. */

@@ -1,4 +1,5 @@
-import { shareClasses, toHex, type Zxid } from 'zookeeper-protocol-ts';
+import { toHex, type Zxid } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 
 /**
  * What can be wrong with the files.

@@ -1,4 +1,5 @@
-import { JuteWriter, toError, toZxid, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { JuteWriter, toZxid, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import { viewOf } from '../byte-range.ts';
 import { assert } from '../invariant.ts';
 import type { Disk, DiskFile, Done } from '../ports.ts';

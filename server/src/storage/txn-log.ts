@@ -1,4 +1,5 @@
-import { JuteWriter, toError, type Zxid } from 'zookeeper-protocol-ts';
+import { JuteWriter, type Zxid } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import { assert, assertNever } from '../invariant.ts';
 import type { Clock, Disk, DiskFile, Done, Millis } from '../ports.ts';
 import type { Batch } from '../zab/batch.ts';

@@ -1,4 +1,4 @@
-import { toError } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Clock, Disk, DiskFile, Done } from '../ports.ts';
 
 /**

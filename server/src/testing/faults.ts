@@ -1,13 +1,5 @@
-import {
-  ErrorCode,
-  type ErrorCodeName,
-  JuteReader,
-  MarshallingError,
-  OpCode,
-  operations,
-  shareClasses,
-} from 'zookeeper-protocol-ts';
-import { OFFERS_PATH, readReplyLimit } from 'zookeeper-protocol-ts/internal';
+import { ErrorCode, type ErrorCodeName, JuteReader, MarshallingError, OpCode, operations } from 'zookeeper-protocol-ts';
+import { OFFERS_PATH, readReplyLimit, shareClasses } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config/config.ts';
 import { warnOfUnknownOptions } from '../node/unknown-options.ts';
 

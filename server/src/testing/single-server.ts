@@ -1,5 +1,5 @@
 import type { SessionId } from 'zookeeper-protocol-ts';
-import { shareClasses } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import type { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { completeConfig, type ServerConfig } from '../config/config.ts';
 import type { ServerTlsOptions } from '../config/tls-options.ts';

@@ -1,5 +1,4 @@
-import { shareClasses } from 'zookeeper-protocol-ts';
-import { TEST_TIME, type TestTime } from 'zookeeper-protocol-ts/internal';
+import { shareClasses, TEST_TIME, type TestTime } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config/config.ts';
 import { SystemClock } from '../node/time/system-clock.ts';
 import { warnOfUnknownOptions } from '../node/unknown-options.ts';

@@ -1,4 +1,5 @@
-import { type SessionId, shareClasses, toServerId } from 'zookeeper-protocol-ts';
+import { type SessionId, toServerId } from 'zookeeper-protocol-ts';
+import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import type { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { ConfigError, completeConfig, type ServerConfig } from '../config/config.ts';
 import type { Database } from '../database.ts';

@@ -1,5 +1,5 @@
 /** Programs store and print the stacks of errors. So what differs between two runs of a seed must not show in them. */
-import { isError } from 'zookeeper-protocol-ts';
+import { isError } from 'zookeeper-protocol-ts/internal';
 import { currentGuest } from '../guest/guest.ts';
 
 /** Node's own frames, and the query that renews a program's module. */

@@ -1,5 +1,5 @@
 /** The errors that have failed no run, counted by kind. A test that passes beside a thousand of them may prove little. */
-import { printable } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 
 const KINDS_SHOWN = 5;
 const TEXT_LENGTH_MAX = 200;

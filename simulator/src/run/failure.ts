@@ -1,4 +1,4 @@
-import { isError } from 'zookeeper-protocol-ts';
+import { isError } from 'zookeeper-protocol-ts/internal';
 import { usersPlace } from '../guest/call-stack.ts';
 import type { SimulationErrorCode } from '../simulation-error.ts';
 import { toText } from './story.ts';

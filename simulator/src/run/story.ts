@@ -1,6 +1,6 @@
 /** What happened in one run, for people. Two runs of a seed must have the same story, apart from printed text. */
 import { inspect } from 'node:util';
-import { printable } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 
 export interface Line {
   readonly atMs: number;

@@ -4,7 +4,7 @@
  */
 import { fileURLToPath } from 'node:url';
 import { ClientClosedError } from 'zookeeper-client-ts';
-import { codeOf } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 import type { SimulatedProcess, SimulatedProcessOptions } from '../api.ts';
 import type { Guest, Parent } from '../guest/guest.ts';
 import type { UnhandledEvent } from '../machine/world.ts';

@@ -1,6 +1,7 @@
 /** The client on ClickHouse Keeper, as the relay imitates it. The stage `integration` runs the recipes through it too. */
 import { describe, expect, it } from 'vitest';
-import { CreateMode, connect, systemPorts, ZooKeeper } from 'zookeeper-client-ts';
+import { CreateMode, connect, ZooKeeper } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 import { OpCode } from 'zookeeper-protocol-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { OPTIONAL_OPERATIONS } from '../../../client/src/features/optional-operations.ts';

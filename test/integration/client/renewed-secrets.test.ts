@@ -2,7 +2,8 @@
 // @module-tag long
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { CuratorFramework, connect, RetryNTimes, systemPorts, ZooKeeper } from 'zookeeper-client-ts';
+import { CuratorFramework, connect, RetryNTimes, ZooKeeper } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 import { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { InterProcessMutex } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';

@@ -6,15 +6,8 @@ import { pipeline } from 'node:stream';
 import { createServer, type TlsOptions } from 'node:tls';
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import {
-  type ClientTls,
-  CuratorFramework,
-  connect,
-  RetryNTimes,
-  systemPorts,
-  TlsError,
-  ZooKeeper,
-} from 'zookeeper-client-ts';
+import { type ClientTls, CuratorFramework, connect, RetryNTimes, TlsError, ZooKeeper } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 import { CertificateAuthority, type CertificateOptions } from 'zookeeper-protocol-ts/tls';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 

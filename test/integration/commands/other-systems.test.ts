@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { readProperties } from 'zookeeper-protocol-ts';
+import { readProperties } from 'zookeeper-protocol-ts/internal';
 import { read, toFile } from '../../../package/files.js';
 import { PARTS } from '../../../package/manifests.js';
 import { answerSigns } from '../../../server/src/node/zkserver/signs.ts';

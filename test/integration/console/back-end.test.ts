@@ -1,6 +1,7 @@
 // @module-tag long
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { CREATOR_ALL_ACL, connect, READ_ACL, systemPorts } from 'zookeeper-client-ts';
+import { CREATOR_ALL_ACL, connect, READ_ACL } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 import { startConsole } from 'zookeeper-console-ts';
 import { createCertificateAuthority } from 'zookeeper-server-ts/testing';
 import { Caller, createMany, kept, startAll } from '../../support/console/console.fixture.ts';

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { systemPorts } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 import { lacksLinux, lacksRoot } from '../../support/crash/needs.fixture.ts';
 import { root } from '../../support/process/user.fixture.ts';
 import { AS_NOBODY, CONNECTS, REGISTERS, startMachine } from './machine.fixture.ts';

@@ -1,7 +1,7 @@
 /** The calls that a stream makes on its socket. `tcp.test.ts` runs it on real sockets. */
 import { EventEmitter } from 'node:events';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { setHoldsProcess } from 'zookeeper-protocol-ts';
+import { setHoldsProcess } from 'zookeeper-protocol-ts/internal';
 import { TcpStream } from '../../../server/src/node/tcp-stream.ts';
 
 vi.mock('../../../server/src/node/time/real-timers.ts', () => ({

@@ -1,12 +1,6 @@
 /** The client's ports on the real machine, with connections that break between a request and its reply when a test says so. */
-import {
-  type Clock,
-  type Connection,
-  type ConnectionHandler,
-  type HostAddress,
-  type Ports,
-  systemPorts,
-} from 'zookeeper-client-ts';
+import type { Clock, Connection, ConnectionHandler, HostAddress, Ports } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 
 /** What goes over a connection at one time: to the server, or from it. */
 export type Direction = 'request' | 'reply';

@@ -2,13 +2,8 @@
  * A way to the server that loses what the test picks: the answer to a request, with the connection. Everything before it has arrived, so
  * the server has done what it was asked for, and the client can't know.
  */
-import {
-  type Connection,
-  type ConnectionHandler,
-  type HostAddress,
-  systemPorts,
-  type Transport,
-} from 'zookeeper-client-ts';
+import type { Connection, ConnectionHandler, HostAddress, Transport } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 
 export class LossyTransport implements Transport {
   readonly #network = systemPorts().transport;

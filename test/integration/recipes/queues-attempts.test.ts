@@ -1,7 +1,8 @@
 /** A limit of attempts: messages whose consumers fail are tried again after growing pauses, and end at the error path. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { type CuratorFramework, connect, InvalidArgumentError, type Ports, systemPorts } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, InvalidArgumentError, type Ports } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 import { DistributedQueue, type OnMessageOptions, string } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { needs, orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';

@@ -14,8 +14,8 @@ import {
   READ_ACL,
   SchemaSet,
   SchemaViolationError,
-  systemPorts,
 } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 import { watch } from 'zookeeper-client-ts/rx';
 import {
   type ConsumeOptions,

@@ -2,7 +2,8 @@
 import { inspect } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
 import { CREATOR_ALL_ACL, connect, Permission, type SaslCredentials, ZooKeeper } from 'zookeeper-client-ts';
-import { ErrorCode, operations, type SaslStep } from 'zookeeper-protocol-ts';
+import { ErrorCode, operations } from 'zookeeper-protocol-ts';
+import type { SaslStep } from 'zookeeper-protocol-ts/internal';
 import { TestingClock, TestingServer, type TestingServerOptions } from 'zookeeper-server-ts/testing';
 import { RawConnection } from '../../support/server/raw-connection.ts';
 

@@ -16,9 +16,9 @@ import {
   NoNodeError,
   type Ports,
   RetryNTimes,
-  systemPorts,
   type WatchedEvent,
 } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 import {
   type ApacheZooKeeper,
   startApacheZooKeeper,

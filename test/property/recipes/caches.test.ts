@@ -4,7 +4,8 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { CuratorFramework, NO_SESSION, parentOf, RetryNTimes } from 'zookeeper-client-ts';
+import { CuratorFramework, parentOf, RetryNTimes } from 'zookeeper-client-ts';
+import { NO_SESSION } from 'zookeeper-client-ts/internal';
 import { type ChildData, CuratorCache, NodeCache, string, TreeCache } from 'zookeeper-recipes-ts';
 import { FakeServer } from '../../../client/src/operations/fake-server.fixture.ts';
 

@@ -1,6 +1,7 @@
 /** What docs/reference/console.md says about writes and exports, on a simulated server. */
 import { expect, it } from 'vitest';
-import { CreateMode, OPEN_ACL, Permission, toHex } from 'zookeeper-client-ts';
+import { CreateMode, OPEN_ACL, Permission } from 'zookeeper-client-ts';
+import { toHex } from 'zookeeper-client-ts/internal';
 import { planEdit } from '../../../console/src/edit/plan.ts';
 import { exportSubtree } from '../../../console/src/edit/subtree-file.ts';
 import { readSummary } from '../../../console/src/znode/summary.ts';

@@ -1,6 +1,7 @@
 /** A recovery has dropped members from the list, and they return with their data. Whatever guards the ports, they must learn of it. */
 import { describe, expect, it } from 'vitest';
-import { type GssContext, toEpoch, toServerId } from 'zookeeper-protocol-ts';
+import { toEpoch, toServerId } from 'zookeeper-protocol-ts';
+import type { GssContext } from 'zookeeper-protocol-ts/internal';
 import { type PeerCertificate, parseZooCfg, Server, type ServerConfig, type Stream } from 'zookeeper-server-ts';
 import { monitorValues } from '../../../server/src/admin/monitor.ts';
 import { writeNotification, writeRollCall } from '../../../server/src/election/notification.ts';

@@ -1,5 +1,6 @@
 /** Programs that call `lockManager` in a simulated world. `lock-requests.fixture.ts` has the checks. */
-import { isRetryable, toHex } from 'zookeeper-client-ts';
+import { isRetryable } from 'zookeeper-client-ts';
+import { toHex } from 'zookeeper-client-ts/internal';
 import {
   AcquireTimeoutError,
   InterProcessReadWriteLock,

@@ -1,6 +1,6 @@
 /** `lockManager` against the W3C text, on a server in simulated time. */
 import { describe, expect, it } from 'vitest';
-import { toHex } from 'zookeeper-client-ts';
+import { toHex } from 'zookeeper-client-ts/internal';
 import { InterProcessMutex, InterProcessReadWriteLock, lockManager } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 

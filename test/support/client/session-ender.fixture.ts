@@ -1,4 +1,5 @@
-import { KeeperState, type Ports, systemPorts, ZooKeeper } from 'zookeeper-client-ts';
+import { KeeperState, type Ports, ZooKeeper } from 'zookeeper-client-ts';
+import { systemPorts } from 'zookeeper-client-ts/internal';
 
 /**
  * Ends sessions on any server from a second connection, behind their clients' backs. The server closes the first

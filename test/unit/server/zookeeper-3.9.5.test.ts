@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
-import { propertiesOfJvmFlags } from 'zookeeper-protocol-ts';
+import { propertiesOfJvmFlags } from 'zookeeper-protocol-ts/internal';
 import { commandTable } from '../../../client/src/cli/commands/commands.ts';
 import { BACKUP_COMMANDS, commandLinks, runCommand } from '../../../server/src/admin/commands.ts';
 import { fourLetterWordIn } from '../../../server/src/admin/four-letter-words.ts';

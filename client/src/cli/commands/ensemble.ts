@@ -1,6 +1,6 @@
 /** The commands about the ensemble: `config`, `reconfig`. */
 import { readFile } from 'node:fs/promises';
-import { decodeText, isMisread, NOT_UTF8 } from 'zookeeper-protocol-ts';
+import { decodeText, isMisread, NOT_UTF8 } from 'zookeeper-protocol-ts/internal';
 import { toHostList } from '../../ensemble/ensemble-config.ts';
 import type { ZooKeeper } from '../../zookeeper/zookeeper.ts';
 import type { Commands } from './command.ts';

@@ -1,5 +1,5 @@
 /** How the shell and its commands connect. */
-import type { SaslCredentials } from 'zookeeper-protocol-ts';
+import type { SaslCredentials } from 'zookeeper-protocol-ts/internal';
 import type { TlsOptions } from '../../tls/tls-options.ts';
 
 export interface ShellOptions {

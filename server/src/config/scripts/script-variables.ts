@@ -2,7 +2,7 @@
  * What becomes of each variable that Apache ZooKeeper's start scripts or the official image read, and of each flag that
  * only Java understands: it is followed, or a warning names what to use here.
  */
-import { areSimilar } from 'zookeeper-protocol-ts';
+import { areSimilar } from 'zookeeper-protocol-ts/internal';
 import { type Environment, KEY_VARIABLES, LIST_VARIABLES } from '../image-variables.ts';
 
 export type Treatment =

@@ -1,5 +1,5 @@
 /** Cuts a shell script into words and operators (POSIX, "Token Recognition"). It runs nothing. */
-import { isMisread, NOT_UTF8 } from 'zookeeper-protocol-ts';
+import { isMisread, NOT_UTF8 } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config.ts';
 
 /** Stands for text that only a shell could compute, and that stays within its word: a host name, a number. */

@@ -3,8 +3,7 @@
  * `zkEnv.sh` includes. A security setting that Java might follow is followed, or it stops the start. Anything else that is not followed
  * causes a warning. No message quotes a value, which may be a password.
  */
-import { propertiesOfJvmFlags } from 'zookeeper-protocol-ts';
-import { wordsOfJvmFlags } from 'zookeeper-protocol-ts/internal';
+import { propertiesOfJvmFlags, wordsOfJvmFlags } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config.ts';
 import type { Environment } from '../image-variables.ts';
 import { settingsOfProperties } from '../settings.ts';

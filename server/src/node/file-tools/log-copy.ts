@@ -1,5 +1,6 @@
 import { closeSync, ftruncateSync, openSync, rmSync, writeSync } from 'node:fs';
-import { codeOf, counterOf, epochOf, JuteReader, JuteWriter, txn, type Zxid } from 'zookeeper-protocol-ts';
+import { counterOf, epochOf, JuteReader, JuteWriter, txn, type Zxid } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 import { LOG_HEADER_BYTES, paddedSize, writeLogEntry, writeLogHeader } from '../../storage/txn-log-format.ts';
 import { DATA_FILE_MODE } from '../file-modes.ts';
 import { readDamagedLog } from './damaged-log.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { createGunzip } from 'node:zlib';
-import { toError } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import { decompressSnappy, SNAPPY_HEADER, SnappyError } from '../../storage/compression/snappy.ts';
 import type { ReadableFile } from '../../storage/txn-log-reader.ts';
 import { OpenedFile } from '../readable-file.ts';

@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
-import { isError, MarshallingError, printable } from 'zookeeper-protocol-ts';
+import { MarshallingError } from 'zookeeper-protocol-ts';
+import { isError, printable } from 'zookeeper-protocol-ts/internal';
 import { StorageError } from '../../storage/storage-error.ts';
 
 /**

@@ -1,7 +1,8 @@
 import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { codeOf, JuteReader, toHex, txn, type Zxid } from 'zookeeper-protocol-ts';
+import { JuteReader, toHex, txn, type Zxid } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 import { VERSION } from '../../admin/version.ts';
 import { logsInOrder } from '../../storage/log-replay.ts';
 import { zxidOfRecord } from '../../storage/txn-log-format.ts';

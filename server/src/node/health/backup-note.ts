@@ -2,7 +2,7 @@
 import { closeSync, existsSync, fchmodSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { codeOf } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 import type { Millis } from '../../ports.ts';
 
 /** Has one line: the time of the newest checked backup, as in 2026-03-02T04:00:00.000Z. */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync, realpathSync, statSync } from 'node:fs';
-import { codeOf, toError } from 'zookeeper-protocol-ts';
+import { codeOf, toError } from 'zookeeper-protocol-ts/internal';
 import type { Millis, RunLog } from '../../ports.ts';
 import { StorageError } from '../../storage/storage-error.ts';
 import { SystemClock } from '../time/system-clock.ts';

@@ -7,7 +7,7 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { toError } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import { CertificateAuthority, type CertificateOptions } from 'zookeeper-protocol-ts/tls';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { HOW_TO_REPLACE } from './plan.ts';

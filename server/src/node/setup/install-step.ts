@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { printable } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import { localAdminAddress, type ServerConfig } from '../../config/config.ts';
 import type { RunLog } from '../../ports.ts';
 import { ToolError } from '../file-tools/tool-output.ts';

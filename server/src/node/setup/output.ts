@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { decodeText, isMisread, NOT_UTF8, toError } from 'zookeeper-protocol-ts';
+import { decodeText, isMisread, NOT_UTF8, toError } from 'zookeeper-protocol-ts/internal';
 import { writeSyncedFile } from '../file-tools/synced-file.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { type Authorities, Authority } from './authority.ts';

@@ -1,6 +1,6 @@
 /** Checks the names that `zkserver setup` is given. They end up in file names, settings, certificates and shell commands. */
 import { isIPv4, isIPv6 } from 'node:net';
-import { printable } from 'zookeeper-protocol-ts';
+import { printable } from 'zookeeper-protocol-ts/internal';
 import { textOf } from '../../ports.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 

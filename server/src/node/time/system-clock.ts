@@ -1,4 +1,4 @@
-import { holdProcess, letGo } from 'zookeeper-protocol-ts';
+import { holdProcess, letGo } from 'zookeeper-protocol-ts/internal';
 import type { Clock, Millis } from '../../ports.ts';
 import * as realTimers from './real-timers.ts';
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { toError } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { ServerTlsOptions } from '../../config/tls-options.ts';
 import type { RunLog } from '../../ports.ts';
 import { type Credentials, loadCredentials } from './credentials.ts';

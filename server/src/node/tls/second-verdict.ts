@@ -8,7 +8,7 @@
 import { X509Certificate } from 'node:crypto';
 import { Duplex } from 'node:stream';
 import { connect, createSecureContext, type DetailedPeerCertificate, TLSSocket } from 'node:tls';
-import { codeOf } from 'zookeeper-protocol-ts';
+import { codeOf } from 'zookeeper-protocol-ts/internal';
 import { CertificateAuthority, type IssuedCertificate, toTrustAnchor } from 'zookeeper-protocol-ts/tls';
 
 /** What the peer's certificate must permit. */

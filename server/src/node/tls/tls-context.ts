@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
 import { connect, createServer, type PeerCertificate, type Server, TLSSocket } from 'node:tls';
-import { toError } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { ServerTlsOptions } from '../../config/tls-options.ts';
 import type { Millis, RunLog, TlsReport } from '../../ports.ts';
 import { certificateNames } from '../../tls/certificate-names.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { decodeText, isMisread, NOT_UTF8, printable } from 'zookeeper-protocol-ts';
+import { decodeText, isMisread, NOT_UTF8, printable } from 'zookeeper-protocol-ts/internal';
 import { localAdminAddress, type ServerConfig } from '../../config/config.ts';
 import { textOf } from '../../ports.ts';
 import { ToolError } from '../file-tools/tool-output.ts';

@@ -2,7 +2,8 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { codeOf, printable, toError, toHex } from 'zookeeper-protocol-ts';
+import { toHex } from 'zookeeper-protocol-ts';
+import { codeOf, printable, toError } from 'zookeeper-protocol-ts/internal';
 import { readBackup } from '../../admin/restore.ts';
 import type { ServerConfig } from '../../config/config.ts';
 import type { Done, Millis } from '../../ports.ts';

@@ -1,4 +1,4 @@
-import { codeOf, isError } from 'zookeeper-protocol-ts';
+import { codeOf, isError } from 'zookeeper-protocol-ts/internal';
 
 /** The advice for a file that this user may not use. A command that root has run leaves such files, above all `recover`. */
 export function ifForbidden(error: unknown): string | undefined {

@@ -10,7 +10,7 @@
 import * as fs from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { toError } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import { ServerMetrics } from '../../admin/metrics.ts';
 import type { ServerConfig } from '../../config/config.ts';
 import type { Database } from '../../database.ts';

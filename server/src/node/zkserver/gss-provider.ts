@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { type GssProvider, toError } from 'zookeeper-protocol-ts';
+import { type GssProvider, toError } from 'zookeeper-protocol-ts/internal';
 import { backslashWarnings, withWarnings } from '../../config/lone-backslashes.ts';
 import { GSS_PROVIDER_KEY } from '../../config/sasl-settings.ts';
 import { badSetting, type Setting } from '../../config/settings.ts';

@@ -1,6 +1,6 @@
 import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { decodeText, toError } from 'zookeeper-protocol-ts';
+import { decodeText, toError } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../../config/config.ts';
 import { OF_RUN_LOG } from '../../config/scripts/script-variables.ts';
 import { isUnknown } from '../../config/scripts/shell-words.ts';

@@ -6,7 +6,8 @@
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { codeOf, printable, toError, ZERO_ZXID } from 'zookeeper-protocol-ts';
+import { ZERO_ZXID } from 'zookeeper-protocol-ts';
+import { codeOf, printable, toError } from 'zookeeper-protocol-ts/internal';
 import type { Database } from '../../database.ts';
 import type { Disk, DiskFile } from '../../ports.ts';
 import { LOG_NOTE_NAME } from '../../storage/log-note.ts';

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { toError } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import { FULL_VERSION } from '../../admin/version.ts';
 import { ConfigError } from '../../config/config.ts';
 import type { HttpHandler } from '../http/http-handler.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { decodeText, isMisread, NOT_UTF8, toError } from 'zookeeper-protocol-ts';
+import { decodeText, isMisread, NOT_UTF8, toError } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../../config/config.ts';
 import type { IdSources } from '../../config/own-id.ts';
 import { DATA_FILE_MODE } from '../file-modes.ts';

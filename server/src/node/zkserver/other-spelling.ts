@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readProperties } from 'zookeeper-protocol-ts';
-import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
+import { readProperties, toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../../config/config.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** Tells `status` where a server listens if its settings don't: it took a free port, or a flag named one. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { toError } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { ServerConfig } from '../../config/config.ts';
 import { DATA_FILE_MODE } from '../file-modes.ts';
 import type { ZooKeeperServer } from '../zookeeper-server.ts';

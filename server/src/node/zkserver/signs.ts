@@ -5,8 +5,8 @@
  */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { codeOf, isError, toError, ZERO_ZXID } from 'zookeeper-protocol-ts';
-import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
+import { ZERO_ZXID } from 'zookeeper-protocol-ts';
+import { codeOf, isError, toError, toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import { ConfigError, type ServerConfig } from '../../config/config.ts';
 import { isServiceLink } from '../../config/scripts/script-variables.ts';
 import { legibleTextOf } from '../../quorum/membership/dynamic-config-files.ts';

@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { basename, dirname, join } from 'node:path';
-import { printable, propertiesOfJvmFlags, toError, toServerId } from 'zookeeper-protocol-ts';
+import { toServerId } from 'zookeeper-protocol-ts';
+import { printable, propertiesOfJvmFlags, toError } from 'zookeeper-protocol-ts/internal';
 import { NOT_SERVING } from '../../admin/server-view.ts';
 import { ALL_ADDRESSES, isAnyAddress, NO_CLIENT_PORT, type ServerConfig } from '../../config/config.ts';
 import { settingsOfProperties } from '../../config/settings.ts';

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { decodeText, toError, toServerId } from 'zookeeper-protocol-ts';
+import { toServerId } from 'zookeeper-protocol-ts';
+import { decodeText, toError } from 'zookeeper-protocol-ts/internal';
 import { ConfigError, NO_CLIENT_PORT } from '../../config/config.ts';
 import {
   BY_DEFAULT,

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { readProperties, toServerId } from 'zookeeper-protocol-ts';
+import { toServerId } from 'zookeeper-protocol-ts';
+import { readProperties } from 'zookeeper-protocol-ts/internal';
 import { lastLineOf, listsAfter, withDynamicConfigFile } from './dynamic-config-files.ts';
 import { parseEnsemble } from './ensemble-text.ts';
 

@@ -9,15 +9,15 @@
  * Each file is replaced atomically, and a list is durable before F names it. The data folder has only lists, named
  * `ensemble.dynamic.<version>`. The newest one counts there.
  */
+import type { ServerId } from 'zookeeper-protocol-ts';
 import {
   decodeText,
   logicalLines,
   PropertySyntaxError,
   readKey,
   readProperties,
-  type ServerId,
-} from 'zookeeper-protocol-ts';
-import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
+  toPropertyValue,
+} from 'zookeeper-protocol-ts/internal';
 import { settingsOfFile } from '../../config/settings.ts';
 import type { Ensemble, Member } from '../../ensemble.ts';
 import type { Disk, Done } from '../../ports.ts';

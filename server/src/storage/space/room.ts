@@ -1,4 +1,5 @@
-import { toError, type Zxid } from 'zookeeper-protocol-ts';
+import type { Zxid } from 'zookeeper-protocol-ts';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Database } from '../../database.ts';
 import type { Clock, Done, Millis, RunLog } from '../../ports.ts';
 import type { Folders } from '../history-change.ts';
