@@ -1,6 +1,6 @@
 /**
  * Makes `instanceof` work across copies of these packages. A process can hold a package more than once: as ES modules
- * and as CommonJS, once more in the output of a bundler or a test runner, in two versions. Each copy has its own
+ * and as CommonJS, once more in the output of a bundler or a test runner. Each copy has its own
  * classes, yet must understand what another made. Inside the packages, errors are therefore compared by `code`.
  */
 

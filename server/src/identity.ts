@@ -32,7 +32,7 @@ export interface Introduction {
   readonly ensemble: EnsembleId | undefined;
   /** It has given up its tree. */
   readonly needsSnapshot: boolean;
-  /** Only between leader and learner. Version 0.2.0 sends none, and knows no verdicts. */
+  /** Only between leader and learner. Who sends none gets no verdict. */
   readonly tree?: TreeClaim | undefined;
 }
 
@@ -59,7 +59,7 @@ export const HOW_TO_REJOIN =
 /** A random name for an ensemble or a run. */
 export const newName = (random: Pick<Random, 'bytes'>): string => Buffer.from(random.bytes(8)).toString('hex');
 
-/** A recovery keeps the first half of the name. So the former members know their successor, in a format that 0.2.0 reads. */
+/** A recovery keeps the first half of the name. So the former members know their successor. */
 const KEPT_DIGITS = 8;
 /** A backup doesn't name its ensemble, so its recovery in an empty folder may succeed any. */
 const UNKNOWN_FORMER = '0'.repeat(KEPT_DIGITS);

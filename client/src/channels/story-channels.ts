@@ -1,6 +1,6 @@
 /**
- * What only `simulate` subscribes to: the errors that we catch, and the work that we hand to a program. Any version may
- * change these messages. Without a subscriber none is built.
+ * What only `simulate` subscribes to: the errors that we catch, and the work that we hand to a program.
+ * Without a subscriber none is built.
  */
 import { publisher } from './publisher.ts';
 

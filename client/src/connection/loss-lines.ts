@@ -24,7 +24,7 @@ const NAMES_MAX = 3;
 
 type Kinds = Map<Loss['kind'], { readonly names: string[]; count: number }>;
 
-/** All clients share one listener of `exit`, because Node warns of more than ten. Other versions use it too: keep its shape. */
+/** All clients share one listener of `exit`, because Node warns of more than ten. */
 interface Unprinted {
   readonly prints: Set<() => void>;
   readonly onExit: () => void;

@@ -5,7 +5,7 @@
  *     FOLDER/sessions-USER-SERVERS/SEAL-ID-PASSWORD[.claim|.last]
  *
  * The seal is a hash of the kernel's boot, and of the socket's device and inode. More of that hash masks the password, but
- * only from those who don't know the boot id: no message may have a sign's name. Other versions share these names, so new
+ * only from those who don't know the boot id: no message may have a sign's name. Other processes read these names, so new
  * rules need another subfolder.
  *
  * What must always hold:

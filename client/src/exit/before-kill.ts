@@ -1,6 +1,6 @@
 /** A process that sends itself a fatal signal emits no `exit`. Our code that does so emits this event first. */
 
-/** Shared between all copies and versions of this package. */
+/** Shared between all copies of this package. */
 export const BEFORE_KILL: unique symbol = Symbol.for('curator-ts.before-kill');
 
 /** Its listeners may block for a moment. It does no harm if the process lives on after all. */

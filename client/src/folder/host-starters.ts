@@ -8,7 +8,7 @@ export type HostStarter = (folder: string) => Promise<void>;
 
 export const ANY_FOLDER = '*';
 
-/** Shared between all copies and versions of this package: keep its shape. */
+/** Shared between all copies of this package. */
 const KEY = Symbol.for('curator-ts.host-starters');
 const shared = process as { [KEY]?: Map<string, HostStarter> };
 

@@ -6,11 +6,11 @@ import { type Kind, type Plan, type Source, WRITE_LIMIT } from '../site/kind.ts'
 import { lineAt, lossInLine } from '../site/line.ts';
 import { planScheduleRemoval } from '../site/retirement.ts';
 import { hasSibling, isBeside, NOBODY, siblingWithout } from '../site/site.ts';
-import { mayRejoin, readScheduleFacts, type ScheduleFacts, troublesOfSchedule } from '../trouble/schedule.ts';
+import { readScheduleFacts, type ScheduleFacts, troublesOfSchedule } from '../trouble/schedule.ts';
 import { largest } from '../trouble/trouble.ts';
 import { counted } from '../wording.ts';
 
-/** The suffixes of a schedule's two siblings. Earlier versions of `oncePerPeriod` wrote only the second. */
+/** The suffixes of a schedule's two siblings. The first may be missing. */
 export const STATE = '-schedule-state';
 const LAST_RUN = '-last-run';
 const SUFFIX = /-(schedule-state|last-run)$/;
@@ -57,15 +57,8 @@ const AFTER_PAUSE = {
 async function plan(source: Source, { name }: Action): Promise<Plan> {
   const { client, signal } = source;
   const { path } = source.recipe;
+  if (name === 'remove') return await planScheduleRemoval(source, { state: path + STATE, lastRun: path + LAST_RUN });
   const facts = await readScheduleFacts(client, path, signal);
-  if (name === 'remove') {
-    if (facts && !facts.hasLeader && mayRejoin(facts, Date.now()))
-      throw new Refusal(
-        409,
-        `A run of ${path} has just failed, and its instance may come back. Try again in a minute.`,
-      );
-    return await planScheduleRemoval(source, { state: path + STATE, lastRun: path + LAST_RUN });
-  }
   if (facts?.catchUp === undefined)
     throw new Refusal(409, `No instance that takes requests has run ${path} yet. Nothing was written.`);
   const { hasLeader, runningSince, retry, isPaused, catchUp } = facts;

@@ -36,18 +36,12 @@ export interface ScheduleFacts {
   }[];
 }
 
-/** After a failure, an instance of 0.1.0 leaves the line for up to 30 s. */
-const REJOIN_MS = 35_000;
-
-export const mayRejoin = ({ error }: ScheduleFacts, now: number): boolean =>
-  error !== undefined && now - error.at < REJOIN_MS;
-
 export const troublesOfSchedule = (facts: ScheduleFacts, now: number): Trouble[] =>
   (facts.isPaused ? [longRun] : [noInstances, failing, late, longRun]).flatMap((rule) => rule(facts, now) ?? []);
 
 function noInstances(facts: ScheduleFacts, now: number): Trouble | undefined {
   const { hasLeader, nextRunAt } = facts;
-  if (hasLeader || mayRejoin(facts, now)) return undefined;
+  if (hasLeader) return undefined;
   // No znode says when the last instance left. A tick that nobody took shows that it was a while ago.
   const level = now - (nextRunAt ?? now) >= GRACE_MS ? 'error' : 'hint';
   return { code: 'no-instances', level, text: 'No instance is up, so nothing runs.', graceMs: GRACE_MS };

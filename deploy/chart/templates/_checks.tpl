@@ -34,7 +34,7 @@
 {{- end }}
 {{- end }}
 {{- range .Values.extraVolumes }}
-{{- if has .name (list "data" "spare" "tls") }}
+{{- if has .name (list "data" "tls") }}
 {{- fail (printf "extraVolumes: the chart has its own volume %s; choose another name" .name) }}
 {{- end }}
 {{- end }}

@@ -33,8 +33,6 @@ priorityClassName: {{ quote . }}
 
 {{/* The volumes beside `data`. */}}
 {{- define "zk.volumes" -}}
-# The image of 0.2.0 puts a snapshot here if its volume is full. It goes with the pod, so it is no ZOO_SPARE_DIR.
-- { name: spare, emptyDir: {} }
 {{- with .Values.tls.secret }}
 - name: tls
   # 288 is the mode 0440.
@@ -90,7 +88,6 @@ env:
   {{- end }}
 volumeMounts:
   - { name: data, mountPath: /data }
-  - { name: spare, mountPath: /var/tmp }
   {{- if .Values.tls.secret }}
   - { name: tls, mountPath: /tls, readOnly: true }
   {{- end }}

@@ -89,7 +89,9 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-      volumes: {{- include "zk.volumes" . | trim | nindent 8 }}
+      {{- with include "zk.volumes" . | trim }}
+      volumes: {{- . | nindent 8 }}
+      {{- end }}
   # Kubernetes refuses to change these too, so they get no labels or annotations from the values.
   volumeClaimTemplates:
     - apiVersion: v1

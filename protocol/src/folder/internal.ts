@@ -1,4 +1,4 @@
-/** The entry point `zookeeper-protocol-ts/folder/internal`: how clients and a host meet in a folder. Any version may change it. */
+/** The entry point `zookeeper-protocol-ts/folder/internal`: how clients and a host meet in a folder. */
 export { isFolder, splitFolderString, toFolderPath, toFolderString } from './folder-string.ts';
 export { patiently } from './held-files.ts';
 export { RunFolder, type RunName, sessionOf, toSessionName } from './run-folder.ts';

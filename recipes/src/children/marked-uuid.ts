@@ -1,5 +1,5 @@
 /**
- * One bit in a znode's name that earlier versions and other clients overlook: its UUID has version 8, which RFC 9562
+ * One bit in a znode's name that other clients overlook: its UUID has version 8, which RFC 9562
  * leaves to applications.
  */
 

@@ -198,8 +198,8 @@ export class Attempt {
 }
 
 /**
- * The earlier ticks whose job may be the last one. An attempt may have added its job before it failed. A leader of an
- * earlier version leaves only the record.
+ * The earlier ticks whose job may be the last one. An attempt may have added its job before it failed. The record may be
+ * all that is stored.
  */
 function ticksWithJobs({ open, lastJob, runs = [] }: RunningState, lastTick: number | undefined): Set<number> {
   const finished = runs.findIndex(({ outcome }) => outcome === 'done' || outcome === 'skipped');

@@ -100,13 +100,13 @@ export function afterCrash(state: RunningState, policy: FailurePolicy, now: numb
   return { state: { ...crashed, open }, error, isSerious: inARow === DEFAULT_MAX_CRASHES };
 }
 
-/** `begun` stays, because it makes a leader of an earlier version retry the tick. */
+/** `begun` stays, because a reader of the state may take it as the sign that the tick is to be retried. */
 const pausing = (state: RunningState, counts: Partial<OpenTick>): ScheduleState => ({
   ...state,
   open: { ...state.open, ...counts, runBy: undefined, isRequested: undefined },
 });
 
-/** The record stays, because the tick is not done. Leaders of earlier versions obey `since`. */
+/** The record stays, because the tick is not done. `since` keeps it from running again. */
 function givenUp(state: RunningState): ScheduleState {
   const { tick, isManual } = state.open;
   const closed = { ...state, begun: undefined, open: undefined };

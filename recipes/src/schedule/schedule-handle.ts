@@ -9,8 +9,6 @@ import { createEmpty, statePathOf } from './schedule-znodes.ts';
 /**
  * What `schedule` and `oncePerPeriod` return. Calling it stops this instance. `runNow`, `pause` and `resume` act on the
  * whole schedule, and also work after that.
- *
- * A leader of an earlier version of this library ignores those three. What they store waits for a leader that knows it.
  */
 export interface ScheduleHandle extends AsyncDisposable {
   (options?: CallLimit): Promise<void>;

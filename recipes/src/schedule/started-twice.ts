@@ -6,7 +6,7 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { toWarning, warnOfMistake } from 'zookeeper-client-ts/internal';
 
-/** Other versions read it too. */
+/** Other copies of the package read it too. */
 interface Instance {
   readonly id: string;
   readonly connectString: string;

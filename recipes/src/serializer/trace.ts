@@ -15,7 +15,7 @@ export interface TracingSerializer<T> extends Serializer<T> {
  * Stores the producer's trace headers with each value; consumers get them as `message.trace` or `job.trace`. It also reads
  * values that `inner` alone has written.
  *
- * `json` and `string` read its values too. Give it first to consumers with another serializer, or of a version before 0.3.0.
+ * `json` and `string` read its values too. Give it first to consumers with another serializer.
  * @param headers called synchronously by `put`. If it returns none, the data is exactly that of `inner`.
  */
 export function withTrace<T>(inner: Serializer<T>, headers: () => TraceHeaders): TracingSerializer<T> {

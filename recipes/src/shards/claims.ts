@@ -4,7 +4,7 @@
  *
  * What must always hold:
  * - A claim is stored before its member, and deleted after it. So a member without a claim is one that stores none.
- * - A claim that the server won't let us replace is deleted. The others then go by the plan, as for an earlier version.
+ * - A claim that the server won't let us replace is deleted. The others then go by the plan.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { describeFailure, isRefused, isTransient, readFailure } from 'zookeeper-client-ts/internal';

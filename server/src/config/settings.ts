@@ -135,8 +135,8 @@ const ENSEMBLE_FLAGS = new Set(['readonlymode.enabled', 'localSessionsEnabled', 
 const ALONE = 'has no effect: it is about an ensemble, and this server is alone';
 
 /**
- * Apache ZooKeeper reads `jute.maxbuffer` only as a Java property. For compatibility with our earlier versions, a
- * standalone server also accepts it in zoo.cfg.
+ * Apache ZooKeeper reads `jute.maxbuffer` only as a Java property. A standalone server of ours
+ * also accepts it in zoo.cfg.
  */
 function followIfAlone(setting: Setting, draft: ConfigDraft): Remark {
   const { key, value } = setting;

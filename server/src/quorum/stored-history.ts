@@ -167,7 +167,7 @@ export class StoredHistory {
 
   #recover(opened: (outcome: Opened | { readonly error: Error }) => void): void {
     openStorage(this.#openingOptions(), (outcome) => {
-      // Earlier versions have left no note of their log.
+      // A stored log may have no note.
       if (this.#note === undefined || 'error' in outcome || outcome.recovered.files.length === 0)
         return opened(outcome);
       this.#note.keep(() => opened(outcome));

@@ -14,7 +14,7 @@ import { adler32 } from './adler32.ts';
  *     seal = checksum int, crc int                                                    the same again, and their CRC-32
  *
  * Adler-32 is weak for so few bytes: a slot that is half old and half new may have the old checksum. The seal reveals
- * that. Earlier versions neither read nor write it, so it counts only if it repeats its slot's checksum.
+ * that. It may be missing, or be left from another mark, so it counts only if it repeats its slot's checksum.
  *
  * `log` is the first zxid of the log file being written, `synced` the last transaction that was durable when the mark
  * was made. The slot with the later position counts.

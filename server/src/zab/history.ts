@@ -222,7 +222,7 @@ export class History {
    * Chooses how to synchronize a learner whose log ends at `last` (`LearnerHandler.syncFollower`). A zxid within the
    * range must really be present, because a server may have logged a proposal that no other has (ZOOKEEPER-1154).
    *
-   * A standalone server or an earlier version may have logged a proposal that is too large for a learner. That forces a
+   * A stored log, such as a standalone server's, may hold a proposal that is too large for a learner. That forces a
    * snapshot, which has the same data in smaller pieces.
    */
   syncFor(last: Zxid): Sync {

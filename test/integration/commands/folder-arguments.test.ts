@@ -130,14 +130,11 @@ describe('recover, with the folder as its last word', () => {
   });
 });
 
-describe.skipIf(process.platform === 'win32')('a folder that an earlier version has called file:./data', () => {
-  it('stays in use, and a recovery asks which one is meant', async () => {
+describe.skipIf(process.platform === 'win32')('a folder that is called file:./data', () => {
+  it('is reached as ./file:./data', async () => {
     const { run, at } = await prepare();
     await withClient(at('file:./data'), (client) => client.create('/literal'));
-    expect(await run('zkserver print-cmd --data-dir file:./data')).toContain('"--data-dir=file:./data"');
-    expect(await run('zktxnlog file:./data')).toContain('/literal');
-    expect(await run('zkserver recover --data-dir file:./data')).toMatch(/^1 .*write \.\/file:\.\/data.*leave out/);
-    expect(await run('zkserver recover --data-dir ./file:./data')).toMatch(/^0 .*recovered/s);
-    expect(await run('zkserver recover file:./data')).toMatch(/^0 .*recovered/s);
+    expect(await run('zktxnlog ./file:./data')).toContain('/literal');
+    expect(await run('zktxnlog file:./data')).toMatch(/^0 (?!.*literal)/s);
   });
 });

@@ -105,12 +105,10 @@ describe.skipIf(isSkipped('the chart in a cluster', ['helm', ...CLUSTER_PROGRAMS
   describe.each(EARLIER_CHARTS)('an upgrade from %s', (file) => {
     const image = { tag: 'same' };
 
-    it('keeps the objects, the volumes and the rule for nodes, and changes the pods only by a spare folder', async () => {
+    it('keeps the objects, the volumes, the pods and the rule for nodes', async () => {
       await upgrade(earlier(file), { image });
       await untilRolledOut();
       const before = { kept: await identities(), template: await podTemplate() };
-      before.template.spec.volumes = [{ name: 'spare', emptyDir: {} }];
-      before.template.spec.containers[0].volumeMounts.push({ name: 'spare', mountPath: '/var/tmp' });
       for (const flags of [['--reuse-values'], []]) {
         await upgrade(CHART, { image }, flags);
         await untilRolledOut();

@@ -36,7 +36,7 @@ export class KeyLinks {
   constructor(reader: Reader, path: string, { data, stat }: ZnodeData) {
     this.#reader = reader;
     this.#path = path;
-    // Earlier versions write 2147483648.
+    // The znode may hold 2147483648.
     this.next = counterAfter(Number(data.toString()), 0);
     this.length = stat.numChildren;
     // The cversion counts creates and deletes, so it lacks the highest bit of the creates.

@@ -4,7 +4,7 @@
  *
  *     <path>/done, <path>/failed      {"count":0,"ageMs":86400000}; a limit that is infinite is null
  *
- * The data is empty for the defaults, and under workers of earlier versions. A job is then kept until it is removed.
+ * Empty data stands for the defaults. A job is then kept until it is removed.
  *
  * What must always hold: a job past the stored limits is absent, although its znodes linger. Only `result` sees it.
  */

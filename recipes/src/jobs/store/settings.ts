@@ -4,10 +4,10 @@
  *
  *     layout-2/settings      {"paused":0,"limits":{"rate":{"max":100,"perMs":1000},"concurrency":20,"perKey":{…}}}
  *
- * `paused` is one digit, so a full quota refuses no change of it: 0 or 1, or 2 or 3 beside limits that workers of 0.2.0 would
- * disobey. They can't read that, and start no job. Without data the queue is active, and has no limits.
+ * `paused` is one digit, so a full quota refuses no change of it: 0 or 1, or 2 or 3 beside a `burst` or `ordered`.
+ * Without data the queue is active, and has no limits.
  *
- * A call that lowers the queue's rate adds `"former":{"rate":{…},"nextAt":…}`: see `start-times.ts`. Earlier versions ignore it.
+ * A call that lowers the queue's rate adds `"former":{"rate":{…},"nextAt":…}`: see `start-times.ts`.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptionsStrictly, optionNames } from 'zookeeper-client-ts/internal';

@@ -23,7 +23,7 @@ export interface AttemptLimit {
 }
 
 /**
- * How long the next attempt has to wait, in ms. Earlier versions wrote `retryAt` by their own clock, which may have been
+ * How long the next attempt has to wait, in ms. A stored `retryAt` may be by its writer's clock, which may have been
  * far ahead: then the longest pause applies.
  * @param times by the servers' clock: the item's `mtime`, and the present
  */

@@ -7,9 +7,8 @@
  *     ( 03  failed: int32  retryAt: int64 )?   ours: `Attempts`
  *     ( 04  length: int32  id: UTF-8 )?        ours: see `stored-ids.ts`
  *     ( 05  count: int32  run: int8 )?         ours: `Crashes`; the run is 0 for none, 1 shared, 2 alone.
- *                                              Without a run, 2 + `trials` + 8 × `peeks` stands there. 0.2.0 reads
- *                                              that as none, and 0.3.0 as trials, which it keeps
- *     ( 06  peeks: int8 )?                     ours, if it is the only note. Earlier versions then read none, which is right
+ *                                              Without a run, 2 + `trials` + 8 × `peeks` stands there.
+ *     ( 06  peeks: int8 )?                     ours, if it is the only note
  *
  * One item `hey` is `00 01 00 01 01 00 00 00 03 68 65 79 02`. All numbers are big-endian.
  */

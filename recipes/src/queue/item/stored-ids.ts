@@ -1,6 +1,6 @@
 /**
  * Tells the ids apart that share a label. Curator's names have `_` for `/` and `|`, so `a/b` and `a_b` look the same.
- * The data of such an item holds its exact id. An item of Curator or of an earlier version has none, and stands for all
+ * The data of such an item holds its exact id. An item that has none, such as Curator's, stands for all
  * ids of its label.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';

@@ -1,13 +1,8 @@
-import { existsSync } from 'node:fs';
 import { splitFolderString, toFolderPath } from 'zookeeper-protocol-ts/folder/internal';
 import { ToolError } from './tool-output.ts';
 
-/**
- * The path of a folder that a command was given, as `./data` or as `file:./data`. Earlier versions took the second for a
- * path too, so a folder of that very name stays in use.
- * @throws ToolError
- */
-export const folderPathOf = (word: string): string => (existsSync(word) ? undefined : pathInFolderString(word)) ?? word;
+/** The path of a folder that a command was given, as `./data` or as `file:./data`. @throws ToolError */
+export const folderPathOf = (word: string): string => pathInFolderString(word) ?? word;
 
 /** @returns undefined unless the word is like `file:./data`. @throws ToolError */
 export function pathInFolderString(word: string): string | undefined {

@@ -71,7 +71,7 @@ const ORIGINAL = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeerMain|ZooKe
 
 /**
  * Whether a process is a server that was started with this zoo.cfg, by its command line. This finds servers that take
- * no folder lock: earlier versions, and Apache ZooKeeper's own. False where the system has no /proc.
+ * no folder lock, as Apache ZooKeeper's own. False where the system has no /proc.
  */
 export function isServerOf(pid: number, zooCfg: string): boolean {
   try {

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { isRegularFile } from '../lock/pid-file.ts';
 
-/** What the script writes into the file `member`. Scripts of earlier versions have written it too. */
+/** What the script writes into the file `member`. Installed machines keep it, so its format stays. */
 export const memberLine = (id: number, serialNumber: string): string =>
   `server ${id} of ensemble ${serialNumber.slice(-8)}`;
 

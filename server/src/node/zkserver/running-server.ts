@@ -17,7 +17,7 @@ export interface RunningServer {
 }
 
 /**
- * Finds the server by its folder lock. Earlier versions and Apache ZooKeeper take no lock. For them the pid file
+ * Finds the server by its folder lock. Apache ZooKeeper takes no lock. For it the pid file
  * counts, if that process was started with the same zoo.cfg.
  */
 export async function findServer(

@@ -98,7 +98,7 @@ export class HistoryGuard {
     const { peer, file, random, runLog, onFailure, onDeadline } = this.#options;
     if (this.tree.whyOut !== undefined) runLog.warn(`this server stays out: ${this.whyOut}`);
     const { committed, proposed } = peer.membership;
-    // A folder of 0.2.0 doesn't say whether it is shared. A stored list of one shows that it is not.
+    // The file may not say whether the id is shared. A stored list of one shows that it is not.
     const isShared = file.newest.isShared ?? committed.version === 0n;
     const hasLeft = isShared && !this.#hasOthers && !isReconfigured(proposed ?? committed);
     if (!hasLeft) return this.#admission.begin();

@@ -25,7 +25,7 @@ export interface OwnTreeOptions {
 
 interface LeaderLink {
   readonly link: LinkId;
-  /** The name of its tree. Undefined if it will ask no quorum: it is of version 0.2.0, or this server observes. */
+  /** The name of its tree. Undefined if it will ask no quorum: it has named none, or this server observes. */
   readonly tree: string | undefined;
   readonly replacesOwn: boolean;
   /** The checks that wait for their transactions. */

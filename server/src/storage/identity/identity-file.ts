@@ -19,7 +19,7 @@ export interface Identity {
   readonly rivals: ReadonlyMap<string, string>;
   /** The tree differs from that of a quorum, and has not been replaced yet. */
   readonly differs: boolean;
-  /** Whether other members have this id too. Version 0.2.0 did not note that. */
+  /** Whether other members have this id too. A stored file may not say. */
   readonly isShared?: boolean | undefined;
 }
 
