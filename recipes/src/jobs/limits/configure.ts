@@ -5,7 +5,6 @@ import { atExactVersion, tryTransaction } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { Reader } from '../../requests/reader.ts';
 import { takeTurn } from '../../waiting/take-turn.ts';
-import { BURST_WORKER_MARK, LATEST_WORKER_MARK, wouldDisobey } from '../store/extension.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { createOp, deleteOp, type JobLayout, unchangedOp, writeOp } from '../store/layout.ts';
 import { warnOfLifted } from '../store/lifted-limits.ts';
@@ -16,7 +15,6 @@ import {
   decodeSettings,
   intervalMsOf,
   type JobLimits,
-  laterNames,
   NO_LIMITS,
   type Rate,
   type Settings,
@@ -46,7 +44,7 @@ export function setPaused(store: Store, isPaused: boolean, signal: AbortSignal):
 export function setLimits(store: Store, limits: JobLimits, signal: AbortSignal): Promise<void> {
   const tries = { conflicts: 0, lacksRoom: false };
   return repeat(store, signal, async () => {
-    if (limits !== NO_LIMITS) return await write(store, await store.openExtended('limits'), { limits }, signal, tries);
+    if (limits !== NO_LIMITS) return await write(store, await store.openExtended(), { limits }, signal, tries);
     await store.client.sync(store.path, { signal });
     const layout = await store.open();
     return layout.version === 1 || (await write(store, layout, { limits }, signal));
@@ -95,7 +93,6 @@ async function write(
   if (changeSettings(text, change) === text) return true;
   const was = before?.limits ?? NO_LIMITS;
   const { limits = was } = change;
-  if (laterNames(was).length === 0) await checkWorkers(reader, layout, laterNames(limits));
   // The starts that were booked are counted in the old interval.
   const hasNewRate = [intervalMsOf, burstMsOf].some((msOf) => msOf(limits.rate) !== msOf(was.rate));
   const carries = was.rate && limits.rate && isLowered(was.rate, limits.rate) && !tries.lacksRoom;
@@ -125,8 +122,6 @@ async function readCount(
   former: Counted | undefined,
   { conflicts }: Tries,
 ): Promise<{ former: Counted; checks: TransactionOp[] } | undefined> {
-  // A worker of 0.3.0 would take a new burst all the same, and the others would have to make up for it.
-  if (!(await reader.children(layout.workers)).every((name) => name.endsWith(LATEST_WORKER_MARK))) return undefined;
   const [parent, own] = await Promise.all([reader.data(layout.extension), reader.data(layout.rate)]);
   if (parent === undefined || own === undefined) return undefined;
   const { stat } = own;
@@ -134,11 +129,4 @@ async function readCount(
   if (conflicts < CONFLICTS_MAX)
     return { former: { rate, nextAt }, checks: [unchangedOp(layout.extension, parent.stat.version, '')] };
   return { former: { rate, nextAt: Math.max(nextAt, stat.mtime + intervalMsOf(rate) + burstMsOf(rate)) }, checks: [] };
-}
-
-/** One that joins after this list can't read the new settings. @throws RecipeStateError */
-async function checkWorkers(reader: Reader, layout: JobLayout, features: readonly string[]): Promise<void> {
-  if (features.length === 0) return;
-  const earlier = (await reader.children(layout.workers)).filter((name) => !name.endsWith(BURST_WORKER_MARK));
-  if (earlier.length > 0) throw await wouldDisobey(reader, layout, features.join(' and '), earlier);
 }

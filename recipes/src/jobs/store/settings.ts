@@ -106,9 +106,6 @@ function namesOf({ rate, concurrency, perKey = {} }: JobLimits): string[] {
 export const liftedNames = (before: JobLimits, after: JobLimits): string[] =>
   namesOf(before).filter((name) => !namesOf(after).includes(name));
 
-/** Those that workers of 0.2.0 would disobey. */
-export const laterNames = (limits: JobLimits): string[] => namesOf(limits).filter((name) => /burst|ordered/.test(name));
-
 /**
  * A copy that has only what was set. What is left out is lifted, so a misspelt limit must not pass with a warning.
  * @throws InvalidArgumentError
@@ -183,7 +180,7 @@ export function decodeSettings(text: string): Settings | undefined {
 export function changeSettings(text: string, { isPaused, limits, ...rest }: Partial<Settings>): string {
   const before = decodeSettings(text);
   const stored = text === '' || before === undefined ? { paused: 0 } : JSON.parse(text);
-  const barsEarlier = laterNames(limits ?? before?.limits ?? NO_LIMITS).length > 0;
-  const paused = Number(isPaused ?? before?.isPaused ?? false) + (barsEarlier ? 2 : 0);
+  const isMarked = namesOf(limits ?? before?.limits ?? NO_LIMITS).some((name) => /burst|ordered/.test(name));
+  const paused = Number(isPaused ?? before?.isPaused ?? false) + (isMarked ? 2 : 0);
   return JSON.stringify({ ...stored, paused, limits: limits ?? stored.limits, ...rest });
 }

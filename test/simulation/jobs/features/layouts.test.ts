@@ -11,7 +11,7 @@ const EXTENDING: [string, (world: Features) => Promise<unknown>][] = [
   ['the cancelling of a running job', ({ ask }) => ask((queue) => queue.cancel('b'))],
 ];
 
-it('a queue stays in layout 1 under all features that earlier workers can ignore', async () => {
+it('a queue stays in layout 1 under all features that need no other znodes', async () => {
   const { run, jobs, serve, add, ask, inRun, finish, layout } = await withFeatures();
   const events = eventsOf(jobs);
   const deadLetters = newJobs(run.client, {}, '/dead').jobs;
@@ -32,7 +32,7 @@ it('a queue stays in layout 1 under all features that earlier workers can ignore
   expect([layout(), layout('/dead'), run.textAt(EXTRAS)]).toEqual([1, 1, undefined]);
 });
 
-describe.each(EXTENDING)('the first use of %s', (feature, use) => {
+describe.each(EXTENDING)('the first use of %s', (_feature, use) => {
   it.each([false, true])('aborts no other job, and keeps the queue paused or not (%s)', async (isPaused) => {
     const world = await withFeatures();
     const { run, jobs, serve, add, addEach, ask, finish, lastRun, layout, stateOf, errors } = world;
@@ -51,21 +51,6 @@ describe.each(EXTENDING)('the first use of %s', (feature, use) => {
     await run.perform(() => jobs.resume());
     await finish('a');
     expect([await stateOf('a'), await stateOf('c'), errors]).toEqual(['done', 'done', []]);
-  });
-
-  it('is refused with the remedy while an earlier worker is present', async () => {
-    const world = await withFeatures();
-    const { run, serve, add, layout } = world;
-    await serve();
-    await add('b', 'hold');
-    await run.perform(() => run.client.create('/jobs/workers/zzz', { data: 'old-host:7', mode: 'EPHEMERAL' }));
-    const problem = `/jobs has workers of an earlier curator-ts (old-host:7), which would not obey ${feature}`;
-    const message = `${problem}: upgrade every process that uses the queue, then try again`;
-    await expect(use(world)).rejects.toMatchObject({ name: 'RecipeStateError', message });
-    expect(layout()).toBe(1);
-    await run.perform(() => run.client.delete('/jobs/workers/zzz'));
-    await use(world);
-    expect(layout()).toBe(2);
   });
 });
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { JobLimits } from 'zookeeper-recipes-ts';
 import { numbers } from '../../../support/recipes/queue.fixture.ts';
-import { EXTRAS, withLimits } from './features.fixture.ts';
+import { withLimits } from './features.fixture.ts';
 
 type Rate = NonNullable<JobLimits['rate']>;
 type Step = Rate | 'pause' | 'resume' | 'another setting' | 'new workers';
@@ -116,15 +116,4 @@ describe.each(['the queue', 'a key'])('the rate of %s', (whose) => {
     await take(HALVED);
     expect(await ask((queue) => queue.getLimits())).toEqual(limitsOf(HALVED));
   });
-});
-
-it('a worker that counts from the change, as those of 0.3.0 do, causes no second burst', async () => {
-  const { run, serve, addEach, configure, runs } = await withLimits({ rate: HOURLY });
-  await serve();
-  await addEach(numbers(20));
-  await configure({ rate: HALVED });
-  for (const _ of numbers(6)) await run.performElsewhere(() => run.other.setData(`${EXTRAS}/rate`, ''));
-  await serve();
-  await run.runFor(3_000);
-  expect(runs.length).toBe(6);
 });
