@@ -50,6 +50,7 @@ const packages = {
   ],
   simulator: [
     'zookeeper-protocol-ts',
+    'zookeeper-protocol-ts/internal',
     'zookeeper-client-ts',
     'zookeeper-client-ts/internal',
     'zookeeper-recipes-ts',
