@@ -23,26 +23,21 @@ export { holdProcess, letGo, setHoldsProcess } from './process-hold.ts';
 export { propertiesOfJvmFlags, wordsOfJvmFlags } from './properties/jvm-flags.ts';
 export {
   BACKSLASH_REMEDY,
-  type LogicalLine,
   linesWithLoneBackslash,
   logicalLines,
-  type Property,
   PropertySyntaxError,
   readKey,
   readProperties,
   toPropertyValue,
 } from './properties/properties-file.ts';
-export { SaslConversation, SaslLogin, type SaslLoginHandler } from './sasl/conversation.ts';
+export { SaslConversation, SaslLogin } from './sasl/conversation.ts';
 export type { SaslEnvironment } from './sasl/digest-md5.ts';
 export {
-  type GssapiOptions,
   type GssContext,
-  type GssLogin,
   type GssProvider,
-  type KerberosPackage,
   kerberosProvider,
 } from './sasl/gssapi.ts';
-export { JaasError, type JaasFile, type JaasModule, jaasAccounts, jaasCredentials, parseJaas } from './sasl/jaas.ts';
+export { JaasError, type JaasFile, jaasAccounts, jaasCredentials, parseJaas } from './sasl/jaas.ts';
 export type { SaslClientMechanism, SaslExchange, SaslServerMechanism, SaslStep } from './sasl/mechanism.ts';
 export {
   problemOfAccounts,

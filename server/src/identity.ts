@@ -122,7 +122,7 @@ function parseClaim(text = ''): TreeClaim | undefined {
   };
 }
 
-/** @returns undefined for the texts of Apache ZooKeeper and of our older servers */
+/** @returns undefined for the texts of Apache ZooKeeper */
 export function parseIntroduction(text: string): Introduction | undefined {
   const fields = fieldsIn(text);
   const [server = '', run = ''] = [fields.get('server'), fields.get('run')];

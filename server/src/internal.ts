@@ -1,6 +1,4 @@
 /** The entry point `zookeeper-server-ts/internal`: what the simulator and `embedded` need. */
 
-export { InvariantError } from './invariant.ts';
 export { hostFolder } from './node/embedded/folder-host.ts';
 export { systemHash } from './node/system-hash.ts';
-export { MemoryDisk } from './storage/memory-disk.ts';

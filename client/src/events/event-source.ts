@@ -14,9 +14,6 @@ import { type EventArgumentsOf, type EventName, Listenable, type ListenerOf, rem
 
 const defaultLogger = debugLogger('zookeeper:listener');
 
-/** Event name → the arguments of its listeners. */
-export type EventArguments = Record<string, readonly unknown[]>;
-
 /** `on` for a source that no program gets. It spares each wait the record that only `off` needs. */
 export let listenTo: <Events extends EventArgumentsOf<Events>, Name extends keyof Events>(
   source: EventSource<Events>,

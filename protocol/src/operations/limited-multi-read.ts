@@ -1,6 +1,6 @@
 /**
  * Our client may append one number to a multiRead: the most bytes of data and names that it wants. Our server answers
- * each read that would exceed them with {@link BEYOND_LIMIT}. Apache's servers and our older ones don't read that far.
+ * each read that would exceed them with {@link BEYOND_LIMIT}. Apache's servers don't read that far.
  */
 
 import type { Codec } from '../codec.ts';

@@ -82,7 +82,7 @@ export class LeaderLease {
 }
 
 interface GrantedLeaseOptions {
-  /** False for Apache's servers and our older ones: they serve until the leader was silent for `syncLimit` ticks. */
+  /** False for Apache's servers: they serve until the leader was silent for `syncLimit` ticks. */
   readonly obeysLease: boolean;
   readonly tickTimeMs: Millis;
   readonly syncLimit: number;

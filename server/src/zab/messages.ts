@@ -144,7 +144,7 @@ export interface RelayMessage {
 }
 
 /**
- * The version of this program that a member runs; undefined for Apache's servers and our older ones. It follows the
+ * The version of this program that a member runs; undefined for Apache's servers. It follows the
  * data of the member's first packet as `curator-ts/<version>`, which those servers ignore. A space and the
  * member's introduction follow.
  */
