@@ -7,12 +7,10 @@ import { manifestOf, released } from './installed.ts';
 import { compile } from './programs/manual.ts';
 import { here, RELEASES, root } from './project.js';
 
-it("each name that the release's manual shows is exported as it was, unless the changelog names it", async () => {
-  const [changes, earlier] = readFileSync(join(root, 'CHANGELOG.md'), 'utf8').split(
-    `\n## ${manifestOf(released).version}\n`,
-  );
-  expect(earlier, "the release's section of the changelog").toBeDefined();
-  const named = codeWordsOf(changes.replace(/^.*?(\n## |$)/s, ''));
+it("each name that the release's manual shows is exported as it was, unless a step of the changelog names it", async () => {
+  const changelog = readFileSync(join(root, 'CHANGELOG.md'), 'utf8');
+  const [, steps = ''] = changelog.split(`\n### Steps from ${manifestOf(released).version}\n`);
+  const named = codeWordsOf(steps.split('\n## ')[0]);
 
   const documented = JSON.parse(readFileSync(here('fixtures', RELEASES.at(-1), 'names.json'), 'utf8'));
   expect(documented['curator-ts']).toEqual(expect.arrayContaining(['connect', 'type Job']));
