@@ -54,8 +54,6 @@ export interface LeaseRunOptions {
   readonly hasObserverMaster?: boolean;
   /** The servers may end a session before its lease, so an abort needs no cause. */
   readonly isHarmful?: boolean;
-  /** A voter may miss another's vote for good, so a bare majority may elect nobody. */
-  readonly missesVotes?: boolean;
   /** The servers restart with other limits for the timeout, after the holder has connected and before it acquires. */
   readonly changesLimits?: boolean;
 }
@@ -136,10 +134,8 @@ export class LeaseRun {
       this.#mark('healed');
       await this.#runFor(2 * this.#timeoutMs);
     } else {
-      const lateAt = world.nowMs + limitMs - SYNC_LIMIT * this.#tickMs;
-      const isExcused = () => world.nowMs > lateAt && this.#hasMissedVote(majority);
-      await this.#runUntil(() => this.#grants.length === 2 || isExcused(), { withinMs: limitMs });
-      this.#mark(this.#grants.length === 2 ? 'handed over' : 'nobody elected');
+      await this.#runUntil(() => this.#grants.length === 2, { withinMs: limitMs });
+      this.#mark('handed over');
     }
     return this.marks;
   }
@@ -194,12 +190,6 @@ export class LeaseRun {
         ? undefined
         : this.#ensemble.server(name).view().mode;
     return servers.some(modeOf) && this.#ensemble.names.some((name) => modeOf(name) === 'leader');
-  }
-
-  #hasMissedVote(majority: readonly string[]): boolean {
-    const { names, voters } = this.#ensemble;
-    const isBare = majority.filter((name) => names.indexOf(name) < voters).length === (voters + 1) / 2;
-    return this.#options.missesVotes === true && isBare && !this.#hasQuorumAt(majority);
   }
 
   #start(names: readonly string[]): void {

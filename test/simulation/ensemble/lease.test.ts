@@ -8,9 +8,8 @@ import { QUORUM_PORT, QuorumWire } from '../../support/simulator/quorum-wire.ts'
 import { seeded } from '../../support/simulator/seeds.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
 import { CUTS, LeaseRun, type LeaseRunOptions, LIMITS, STALE_READ, TWO_HOLDERS } from './lease.fixture.ts';
-import { likeApache, loadReleasedServer, MixedEnsemble } from './versions.fixture.ts';
+import { likeApache, likeApacheInAllRoles, MixedEnsemble } from './versions.fixture.ts';
 
-const released = await loadReleasedServer();
 const VIOLATIONS = [TWO_HOLDERS, STALE_READ];
 const TICK_MS = 500;
 
@@ -67,18 +66,9 @@ describe('leases', () => {
     covers: ['handed over', 'read after sync', 'cut off with its follower'],
   });
 
-  profile('are missing in the released server, which allows two holders', {
+  profile("are replaced by a longer wait for Apache's follower", {
     seeds: 15,
-    programOf: () => released,
-    isHarmful: true,
-    missesVotes: true,
-    forbids: [],
-    covers: [TWO_HOLDERS],
-  });
-
-  profile('are replaced by a longer wait for an older follower', {
-    seeds: 15,
-    programOf: (name) => (name === 's1' ? released : undefined),
+    programOf: (name) => (name === 's1' ? likeApache : undefined),
     home: 's1',
     cuts: CUTS.slice(0, 3),
     forbids: VIOLATIONS,
@@ -114,7 +104,7 @@ describe('leases', () => {
       await world.runFor(20 * TICK_MS);
       return packets.length;
     };
-    expect([await packetsOf(), await packetsOf(released)]).toEqual([160, 160]);
+    expect([await packetsOf(), await packetsOf(likeApacheInAllRoles)]).toEqual([160, 160]);
   });
 
   it('let a follower answer right after an election, and after a short cut on the same connection', async () => {
@@ -153,15 +143,12 @@ describe('leases', () => {
 });
 
 describe('sync', () => {
-  it.each([
-    { server: 'released', program: released, outcome: 'stale' },
-    { server: 'present', program: undefined, outcome: 'CONNECTION_LOSS' },
-  ])('on a replaced leader of the $server version is $outcome', async ({ program, outcome }) => {
-    const { world, ensemble, connect } = await started(program, 5000);
+  it('fails on a replaced leader', async () => {
+    const { world, ensemble, connect } = await started(undefined, 5000);
     const reader = await connect('s3');
     // The followers restart and elect another leader, well within the lease of the old one.
     world.network.partition(['s3'], ['s1', 's2']);
-    for (const name of ['s1', 's2']) ensemble.start(name, { program });
+    for (const name of ['s1', 's2']) ensemble.start(name);
     await ensemble.settle();
     const writer = await connect('s1');
     await world.perform(writer.process, () => writer.client.create('/new'));
@@ -169,7 +156,7 @@ describe('sync', () => {
       await reader.client.sync('/');
       return (await reader.client.exists('/new')) ? 'fresh' : 'stale';
     };
-    expect(await world.perform(reader.process, () => read().catch((error) => error.code))).toBe(outcome);
+    expect(await world.perform(reader.process, () => read().catch((error) => error.code))).toBe('CONNECTION_LOSS');
   });
 
   it('shares two rounds of pings among a hundred calls, and writes nothing', async () => {

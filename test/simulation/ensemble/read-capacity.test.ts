@@ -14,9 +14,8 @@ import { QUORUM_PORT, QuorumWire, type SeenPacket } from '../../support/simulato
 import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
 import { liveEnsemble, QUICK } from './ensemble-life.fixture.ts';
-import { likeApache, loadReleasedServer, type MemberOptions, MixedEnsemble, SYNC_LIMIT } from './versions.fixture.ts';
+import { likeApache, likeApacheInAllRoles, type MemberOptions, MixedEnsemble, SYNC_LIMIT } from './versions.fixture.ts';
 
-const released = await loadReleasedServer();
 const TICK_MS = 500;
 const MASTER_PORT = 2191;
 const MASTERS = `observerMasterPort=${MASTER_PORT}`;
@@ -97,9 +96,10 @@ describe('observerMasterPort', { tags: ['long'] }, () => {
   });
 
   describe.each([
-    { leader: 'our leader', program: undefined },
-    { leader: "a leader with only Apache's packets", program: released },
-  ])('under $leader', ({ program }) => {
+    { leader: 'our leader', program: undefined, expiryTicks: 30 },
+    // It is ours all the same, so it delays the expiry as behind Apache's follower: see below.
+    { leader: "a leader with only Apache's packets", program: likeApacheInAllRoles, expiryTicks: 60 },
+  ])('under $leader', ({ program, expiryTicks }) => {
     it('keeps an idle session, also when its follower dies', async () => {
       const stage = await new Stage().start([MASTERS], { s3: { program } });
       const call = await stage.connect('s4');
@@ -110,7 +110,7 @@ describe('observerMasterPort', { tags: ['long'] }, () => {
       expect(await call((client) => client.setData('/mine', 'still'))).toMatchObject({ version: 1 });
       stage.ensemble.kill('s4');
       await stage.world.runUntil(() => stage.ensemble.server('s5').database.tree.ephemeralCount === 0, {
-        withinMs: 30 * TICK_MS,
+        withinMs: expiryTicks * TICK_MS,
       });
     });
 

@@ -4,7 +4,7 @@ import { Server, type ServerConfig, type ServerOptions } from 'zookeeper-server-
 import type { Ensemble } from '../../../server/src/ensemble.ts';
 import type { SimulatedDisk } from '../../../simulator/src/machine/disk.ts';
 import type { Observation } from '../../../simulator/src/machine/observation.ts';
-import { CONFIG_FOLDER, type ServerProgram, startServer } from '../../../simulator/src/machine/start-server.ts';
+import { CONFIG_FOLDER, startServer } from '../../../simulator/src/machine/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
 
 export const line = (id: number, role = 'participant'): string => `server.${id}=s${id}:2888:3888:${role};0.0.0.0:2181`;
@@ -27,8 +27,6 @@ export class Stage {
   isZooCfgReadOnly = false;
   /** Why each server has ended, or has not started. */
   readonly failures = new Map<number, string>();
-  /** The servers that don't run today's version. */
-  readonly programs = new Map<number, ServerProgram>();
   readonly #servers = new Map<number, Server>();
   readonly #settings: readonly string[];
   readonly #config: Partial<ServerConfig>;
@@ -66,15 +64,14 @@ export class Stage {
   launch(...ids: number[]): void {
     this.stop(...ids);
     for (const myid of ids) {
-      const program = this.programs.get(myid);
       const create = ({ config, configDisk, ...ports }: ServerOptions) =>
-        new (program?.Server ?? Server)({
+        new Server({
           ...ports,
           ...(configDisk === undefined || this.isZooCfgReadOnly ? {} : { configDisk }),
           config: { ...config, ...this.#config },
         });
       const onFailure = ({ message }: Error) => this.failures.set(myid, message);
-      const options = { myid, program, hasConfigFolder: true, create, onFailure };
+      const options = { myid, hasConfigFolder: true, create, onFailure };
       this.failures.delete(myid);
       this.#servers.set(myid, startServer(this.world.spawn(this.#host(myid)), options));
     }

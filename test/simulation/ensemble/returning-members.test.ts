@@ -9,11 +9,10 @@ import { NOBODY } from '../../../server/src/election/vote.ts';
 import { framed } from '../../../server/src/quorum/election-connections.ts';
 import { CALLER_MIN, writeGreeting } from '../../../server/src/quorum/election-greeting.ts';
 import type { ServerProgram } from '../../../simulator/src/machine/start-server.ts';
-import { loadReleasedServer } from './versions.fixture.ts';
+import { importKept } from '../../released/kept-package.ts';
 import { EMPTY, INITIALIZED, Installation, type Volume } from './volumes.fixture.ts';
 
 const TODAY: ServerProgram = { Server, parseZooCfg };
-const RELEASED = await loadReleasedServer('adaec5b');
 /** As `zkserver setup` writes them. The core never opens these files. */
 const SETUP = ['db.autocreate=false', 'quorumListenOnAllIPs=true'];
 const TLS = ['sslQuorum=true', 'ssl.quorum.keyStore.location=/k.pem', 'ssl.quorum.trustStore.location=/t.pem'];
@@ -75,10 +74,11 @@ const STORIES: Readonly<Record<string, Story>> = {
 };
 
 describe.each([
-  ['this version', TODAY],
-  ['0.3.0', RELEASED],
-])('members that return with %s stay out', { tags: ['long'] }, (_, returning) => {
+  ['this version', async () => TODAY],
+  ['the latest release', () => importKept<ServerProgram>('./server')],
+])('members that return with %s stay out', { tags: ['long'] }, (_, load) => {
   it.each(Object.entries(STORIES))('%s', async (_, story) => {
+    const returning = await load();
     const { settings, sasl, hostOf = (machine: string) => machine, voters = 3, kept = ['s1'] } = story;
     const site = new Installation({ voters, settings: [...SETUP, ...settings], usesPromises: true });
     const former = site.listed;

@@ -1,4 +1,4 @@
-/** The session secret through an ensemble's life. The released server stands for any member that doesn't know the secret. */
+/** The session secret through an ensemble's life. */
 import { describe, expect, it } from 'vitest';
 import { SessionExpiredError, ZooKeeper } from 'zookeeper-client-ts';
 import type { SessionId } from 'zookeeper-protocol-ts';
@@ -6,9 +6,9 @@ import { constantPasswordOf } from '../../../server/src/session/session-password
 import { SECRET_FILE_NAME } from '../../../server/src/storage/secret-file.ts';
 import { DATA_FOLDER } from '../../support/simulator/ensemble.ts';
 import { World } from '../../support/simulator/world.ts';
-import { loadReleasedServer, type MemberOptions, MixedEnsemble } from './versions.fixture.ts';
+import { likeApacheInAllRoles, type MemberOptions, MixedEnsemble } from './versions.fixture.ts';
 
-const OLDER = { program: await loadReleasedServer() };
+const APACHE = { program: likeApacheInAllRoles };
 const ALL = ['s1', 's2', 's3'];
 const SESSION_MS = 600_000;
 
@@ -80,14 +80,14 @@ describe('the session secret', () => {
     expect(stage.log.join('\n')).not.toMatch(/[0-9a-f]{64}/);
   });
 
-  it('waits in a rolling upgrade for the member that is down; older sessions keep the constant', async () => {
-    const stage = await new Stage().start(ALL, OLDER);
+  it('waits in a migration from Apache for the member that is down; older sessions keep the constant', async () => {
+    const stage = await new Stage().start(ALL, APACHE);
     const before = await stage.connect('s1');
     stage.ensemble.kill('s3');
     for (const name of ['s1', 's2']) await stage.start([name]);
     const during = await stage.connect('s1');
     expect(stage.log.join('\n')).toContain('server 3 has not confirmed the secret');
-    await stage.start(['s3'], OLDER);
+    await stage.start(['s3'], APACHE);
     await stage.expectConstant(during);
     await stage.start(['s3']);
     await stage.expectProtected(await stage.connect('s3'));
@@ -130,7 +130,7 @@ describe('the session secret', () => {
     const before = await stage.connect('s2');
     await stage.world.runFor(100);
     stage.ensemble.kill('s2');
-    stage.ensemble.start(other, { ...OLDER, zooCfg: [`maxSessionTimeout=${SESSION_MS}`] });
+    stage.ensemble.start(other, { ...APACHE, zooCfg: [`maxSessionTimeout=${SESSION_MS}`] });
     await stage.ensemble.settle();
     await stage.start(['s2']);
     expect(stage.ensemble.leader).toBe('s3');
@@ -167,7 +167,7 @@ describe('the session secret', () => {
     const stage = new Stage();
     stage.ensemble.voters = 1;
     const ours = await (await stage.start(['s1'])).connect('s1');
-    const theirs = await (await stage.start(['s1'], OLDER)).connect('s1');
+    const theirs = await (await stage.start(['s1'], APACHE)).connect('s1');
     await stage.start(['s1']);
     await stage.expectProtected(ours, ['s1']);
     await stage.expectConstant(theirs, ['s1']);

@@ -4,7 +4,7 @@ import { toEpoch } from 'zookeeper-protocol-ts';
 import { monitorValues } from '../../../server/src/admin/monitor.ts';
 import { whyNotReady } from '../../../server/src/admin/readiness.ts';
 import { installBackup, type RestoreOptions } from '../../../server/src/admin/restore.ts';
-import { likeApache, loadReleasedServer } from './versions.fixture.ts';
+import { likeApache, likeApacheInAllRoles } from './versions.fixture.ts';
 import { AS_IN_THE_CHART, EMPTY, INITIALIZED, Installation, treeOf, withoutId } from './volumes.fixture.ts';
 
 const ALL = ['s1', 's2', 's3'];
@@ -242,8 +242,8 @@ describe("a member's folder that is served alone", () => {
     { tags: ['long'] },
     async (when) => {
       const site = await new Installation().install();
-      const older = { program: await loadReleasedServer('fe3923a') };
-      site.start('s3', undefined, older);
+      const apache = { program: likeApacheInAllRoles };
+      site.start('s3', undefined, apache);
       site.start('s1', undefined, { alone: 'as an ensemble of one' });
       await site.untilServing(ALL);
       await site.write('s2');
@@ -260,7 +260,7 @@ describe("a member's folder that is served alone", () => {
       expect(site.whyOut('s1')).toContain('this server has run alone');
 
       site.stop('s2');
-      site.start('s3', undefined, older);
+      site.start('s3', undefined, apache);
       site.start('s1');
       await site.ticks(20);
       expect(site.serving).toEqual([]);

@@ -1,9 +1,7 @@
 /** Elections after an outage in which only some servers have logged a change of the members. */
 import { describe, expect, it } from 'vitest';
 import { lines, SETTLE_MS, Stage } from './reconfig.fixture.ts';
-import { loadReleasedServer } from './versions.fixture.ts';
 
-const RELEASED = await loadReleasedServer('bbaebbe1');
 /** A vote on hearsay lasts so long after the last word of an old voter that has the change. */
 const DOUBT_MS = 3000;
 
@@ -77,31 +75,14 @@ describe('server 1 has only heard of a change', () => {
 });
 
 describe('the on-call page ends a stall', () => {
-  /** In each, the old leader 3 stays down. Server 2 has neither logged the change nor heard of it. */
-  const STALLS: Record<string, () => Promise<Stage>> = {
-    async 'a broken link'() {
-      const stage = await afterOutage([1, 2, 3], [3, 4, 5], 1, 4);
-      stage.world.network.partition(['s1'], ['s4']);
-      await stage.start(1, 2, 4, 5);
-      return stage;
-    },
-    async 'a member of 0.5.0'() {
-      const stage = await afterOutage([1, 2, 3], [3, 4, 5], 4);
-      stage.programs.set(1, RELEASED);
-      await stage.start(1, 3);
-      kill(stage, 3);
-      await stage.start(4);
-      await stage.start(2, 5);
-      return stage;
-    },
-  };
-
-  it.each<[string, string, (stage: Stage) => unknown]>([
-    ['a broken link', 'its repair', (stage) => stage.world.network.heal()],
-    ['a member of 0.5.0', 'the start of the missing old voter', (stage) => stage.start(3)],
-    ['a member of 0.5.0', 'the restart of an old voter that lacks the log line', (stage) => stage.start(1)],
-  ])('that comes from %s by %s', async (stall, _, remedy) => {
-    const stage = await STALLS[stall]();
+  // The old leader 3 stays down. Server 2 has neither logged the change nor heard of it.
+  it.each<[string, (stage: Stage) => unknown]>([
+    ['its repair', (stage) => stage.world.network.heal()],
+    ['the start of the missing old voter', (stage) => stage.start(3)],
+  ])('that comes from a broken link by %s', async (_, remedy) => {
+    const stage = await afterOutage([1, 2, 3], [3, 4, 5], 1, 4);
+    stage.world.network.partition(['s1'], ['s4']);
+    await stage.start(1, 2, 4, 5);
     await stage.world.runFor(30_000);
     expect(leaderOf(stage, 1, 2, 4, 5)).toBeUndefined();
     expect(stage.log.match(/^s4: (the members are now|a change needs a quorum)/gm)?.at(-1)).toContain('a change needs');

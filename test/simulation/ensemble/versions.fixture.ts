@@ -1,27 +1,10 @@
-/** A simulated ensemble whose members run today's server or the released one, which knows neither leases nor the session secret. */
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import { parseZooCfg, Server, type ServerOptions, type Stream } from 'zookeeper-server-ts';
+/** A simulated ensemble whose members run today's server, or one that lacks our extensions. */
+import { parseZooCfg, Server, type ServerOptions, type Stream, type StreamHandler } from 'zookeeper-server-ts';
 import type { ClockOptions } from '../../../simulator/src/machine/clock.ts';
 import { type ServerProgram, startServer } from '../../../simulator/src/machine/start-server.ts';
 import type { World } from '../../support/simulator/world.ts';
 
-/** The server of a release, as it was published. */
-export async function loadReleasedServer(commit = '0102efa'): Promise<ServerProgram> {
-  const archive = fileURLToPath(new URL(`../../released/fixtures/${commit}/packages.tgz`, import.meta.url));
-  const folder = mkdtempSync(join(tmpdir(), 'released-server-'));
-  try {
-    const modules = join(folder, 'node_modules');
-    mkdirSync(modules);
-    execFileSync('tar', ['-xzf', archive, '-C', modules, 'zookeeper-server-ts', 'zookeeper-protocol-ts']);
-    return await import(pathToFileURL(join(modules, 'zookeeper-server-ts/dist/index.js')).href);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-}
+const CLIENT_PORT = 2181;
 
 /** Today's server, which hides its version from its leader and sees none in return. So it follows as Apache's does. */
 export const likeApache: ServerProgram = {
@@ -40,6 +23,41 @@ export const likeApache: ServerProgram = {
         network.dial(address, { onOpened: open, onFailure });
       };
       super({ ...options, network: { dial, listen: (address, handler) => network.listen(address, handler) } });
+    }
+  },
+};
+
+/** Spoils the words by which our servers know each other, in one direction of a stream. A word may span two chunks. */
+function spoiler(): (bytes: Uint8Array) => Uint8Array {
+  let before = '';
+  return (bytes) => {
+    const text = before + Buffer.from(bytes).toString('latin1');
+    const spoiled = text.replace(/(?<=curator-ts)\/|(?<=standing)=/g, '-').slice(before.length);
+    before = text.slice(-'curator-ts'.length);
+    return Buffer.from(spoiled, 'latin1');
+  };
+}
+
+const spoiling = (open: (stream: Stream) => StreamHandler | undefined) => (stream: Stream) => {
+  const [sent, received, write] = [spoiler(), spoiler(), stream.write.bind(stream)];
+  const handler = open(Object.assign(stream, { write: (bytes: Uint8Array) => write(sent(bytes)) }));
+  const onBytes = handler?.onBytes.bind(handler);
+  return handler && Object.assign(handler, { onBytes: (bytes: Uint8Array) => onBytes?.(received(bytes)) });
+};
+
+/** Unlike {@link likeApache}, it also leads and votes without a version or an ensemble's id, and uses no session secret. */
+export const likeApacheInAllRoles: ServerProgram = {
+  parseZooCfg,
+  Server: class extends Server {
+    constructor({ network, config, ...options }: ServerOptions) {
+      const dial: typeof network.dial = (address, handler) =>
+        network.dial(address, { ...handler, onOpened: spoiling(handler.onOpened) });
+      const listen: typeof network.listen = (address, handler) =>
+        network.listen(
+          address,
+          address.port === CLIENT_PORT ? handler : { ...handler, onStream: spoiling(handler.onStream) },
+        );
+      super({ ...options, config: { ...config, sessionSecretEnabled: false }, network: { dial, listen } });
     }
   },
 };

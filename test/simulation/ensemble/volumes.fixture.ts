@@ -61,19 +61,11 @@ export class Installation {
   readonly written: string[] = [];
   readonly #settings: readonly string[];
   readonly #servers = new Map<string, Server>();
-  readonly #program: StartOptions['program'];
   readonly #usesPromises: boolean;
   #clients = 0;
 
-  constructor({
-    seed = 1,
-    voters = 3,
-    settings = [] as readonly string[],
-    program = undefined as StartOptions['program'],
-    usesPromises = false,
-  } = {}) {
+  constructor({ seed = 1, voters = 3, settings = [] as readonly string[], usesPromises = false } = {}) {
     this.#usesPromises = usesPromises;
-    this.#program = program;
     this.#settings = settings;
     this.listed = Array.from({ length: voters }, (_, index) => `s${index + 1}`);
     this.world = new World({
@@ -106,7 +98,7 @@ export class Installation {
 
   /** Starts or restarts the server, with another volume if one is given. */
   start(name: string, volume?: Volume, options: StartOptions = {}): void {
-    const { myid = Number(name.slice(1)), listed = this.listed, program = this.#program, alone } = options;
+    const { myid = Number(name.slice(1)), listed = this.listed, program, alone } = options;
     this.stop(name);
     if (volume !== undefined) {
       this.world.powerLoss(this.world.spawn(name));

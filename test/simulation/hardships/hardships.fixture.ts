@@ -2,7 +2,6 @@
 import { expect } from 'vitest';
 import { CuratorFramework, RetryForever } from 'zookeeper-client-ts';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
-import type { ServerProgram } from '../../../simulator/src/machine/start-server.ts';
 import { Installation, TICK_MS, treeOf } from '../ensemble/volumes.fixture.ts';
 
 export class Hardship {
@@ -12,10 +11,10 @@ export class Hardship {
   /** When the last acknowledged write was sent. */
   #sentAt = -1;
 
-  constructor(seed: number, program?: ServerProgram) {
+  constructor(seed: number) {
     this.#random = new SeededRandom(seed, 'hardship');
     const settings = [`snapCount=${this.pick([20, 1000])}`, `commitLogCount=${this.pick([2, 500])}`];
-    this.site = new Installation({ seed, voters: this.pick([3, 3, 5]), settings, program });
+    this.site = new Installation({ seed, voters: this.pick([3, 3, 5]), settings });
   }
 
   get leader(): string {

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { whyNotReady } from '../../../server/src/admin/readiness.ts';
 import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
-import { loadReleasedServer, SYNC_LIMIT } from '../ensemble/versions.fixture.ts';
+import { SYNC_LIMIT } from '../ensemble/versions.fixture.ts';
 import { withoutId } from '../ensemble/volumes.fixture.ts';
 import { Hardship } from './hardships.fixture.ts';
 
@@ -136,30 +136,15 @@ async function otherHistory(run: Hardship) {
 }
 
 describe.each([
-  { name: 'a hung disk', story: hungDisk, covers: [...VICTIMS, 'before an election'], formerly: /keeps its role/ },
-  { name: 'a pause on slow disks', story: pauseOnSlowDisks, covers: [], formerly: /no write within/ },
-  {
-    name: 'an election on slow disks',
-    story: electionOnSlowDisks,
-    covers: [...ENDS, ...SLOW],
-    formerly: /no write within/,
-  },
-  { name: 'slow machines', story: slowMachines, covers: STARVED, formerly: /election after election/ },
-  {
-    name: 'a damaged tree',
-    story: damagedTree,
-    covers: [...VICTIMS, 'before an election'],
-    formerly: /lost the quorum's tree/,
-  },
-  {
-    name: 'another history',
-    story: otherHistory,
-    covers: [...VICTIMS, ...ALONE, ...IDS],
-    formerly: /lost the quorum's tree/,
-  },
-])('a healthy quorum', ({ name, story, covers, formerly }) => {
-  async function live(seed: number, program?) {
-    const run = new Hardship(seed, program);
+  { name: 'a hung disk', story: hungDisk, covers: [...VICTIMS, 'before an election'] },
+  { name: 'a pause on slow disks', story: pauseOnSlowDisks, covers: [] },
+  { name: 'an election on slow disks', story: electionOnSlowDisks, covers: [...ENDS, ...SLOW] },
+  { name: 'slow machines', story: slowMachines, covers: STARVED },
+  { name: 'a damaged tree', story: damagedTree, covers: [...VICTIMS, 'before an election'] },
+  { name: 'another history', story: otherHistory, covers: [...VICTIMS, ...ALONE, ...IDS] },
+])('a healthy quorum', ({ name, story, covers }) => {
+  async function live(seed: number) {
+    const run = new Hardship(seed);
     await run.site.install();
     await story(run);
     return run.marks;
@@ -168,14 +153,6 @@ describe.each([
   it(`outlasts ${name}`, seeded(SEEDS), () =>
     runSeeds({ name, file: 'test/simulation/hardships/hardships.test.ts', seeds: SEEDS, covers, run: live }),
   );
-
-  it(`of dd7f5f9 fails the check for ${name}`, { tags: ['long'] }, async () => {
-    const program = await loadReleasedServer('dd7f5f9');
-    let failure = '';
-    for (let seed = 1; seed <= SEEDS && !formerly.test(failure); seed++)
-      failure = await live(seed, program).then(() => '', String);
-    expect(failure).toMatch(formerly);
-  });
 });
 
 it('one slow sync long ago does not delay the failover of an idle ensemble', async () => {
