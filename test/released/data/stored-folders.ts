@@ -1,4 +1,3 @@
-// @ts-nocheck: `curator-ts` is installed only while `check.js` runs.
 /** What the tests of the server's files share. `write.js` says what is in the folders. */
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,3 @@
-// @ts-nocheck: `documented-names.js` has no types, because `keep.js` loads it without a compiler.
 /** The code in the release's manual, as files in the folder `manual` of its project. */
 import { join } from 'node:path';
 import { blocksOf, isMissing, withImports } from '../../support/manual/document-blocks.fixture.ts';

@@ -1,4 +1,3 @@
-// @ts-nocheck: `curator-ts` is installed only while `check.js` runs.
 /** The client and the recipes of the release and of today, and the znodes that each of them writes. */
 import { once } from 'node:events';
 import * as current from 'curator-ts';

@@ -1,4 +1,3 @@
-// @ts-nocheck: `curator-ts` is installed only while `check.js` runs.
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ZooKeeperServer } from 'curator-ts/server';
