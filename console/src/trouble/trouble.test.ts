@@ -75,7 +75,7 @@ const TROUBLES: Record<Trouble['code'], [Trouble[], level: Trouble['level'], tex
   'no-instances': [[schedule({ hasLeader: false, nextRunAt: -HOUR }), 'error', 'No instance is up']],
   'failing-schedule': [
     [schedule({ error, runs: runs(['failed', 'interrupted', 'failed', 'done']) }), 'error', 'two attempts went wrong'],
-    [schedule({ error, hasLeader: false }), 'error', 'Failed 5 s ago: no database'],
+    [schedule({ error }), 'error', 'Failed 5 s ago: no database'],
     [schedule({ error, nextRunAt: -HOUR, retry: { attempt: 9, at: MINUTE } }), 'error', 'no database'],
     [schedule({ runs: runs(['crashed', 'crashed']), runningSince: NOW }), 'error', 'its instance has crashed'],
   ],
