@@ -12,7 +12,7 @@ writeSync(file, Buffer.alloc(1 << 22), 0, 1 << 22, 0);
 fdatasyncSync(file);
 const server = createServer({ noDelay: true }, (socket) => {
   socket.on('close', () => process.exit());
-  socket.on('data', (bytes) => {
+  socket.on('data', (bytes: Buffer) => {
     if (sync) {
       writeSync(file, bytes);
       fdatasyncSync(file);

@@ -62,7 +62,7 @@ class Meter {
   }
 
   async #quiet(): Promise<void> {
-    for (let before = -1; before !== this.traffic.requests; ) {
+    for (let before = -1; before !== this.traffic.requests;) {
       before = this.traffic.requests;
       await sleep(30);
       // A write waits for the writes before it, however slow the server is.

@@ -27,7 +27,7 @@ class Sender implements Disposable {
   private constructor(socket: Socket) {
     this.#socket = socket;
     const frames = new FrameReader({ frameBytesMax: 2 ** 30 });
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       frames.push(bytes);
       for (let frame = frames.next(); frame !== undefined; frame = frames.next()) {
         const isEvent = frame.readInt32BE(0) === -1;

@@ -151,7 +151,7 @@ export class LoadConnection {
     this.#sentAt = new Float64Array(window);
     socket.setNoDelay(true);
     socket.setTimeout(60_000, () => socket.destroy(new Error('the server was silent for a minute')));
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       try {
         this.#onBytes(bytes);
       } catch (error) {

@@ -83,7 +83,7 @@ async function byHand(port: number, readsOwn = false): Promise<System> {
   async function consume(name: string, inFlight: number, onJob: () => void): Promise<void> {
     const pathsOf = (item: string) => ({ item: `/${name}/${item}`, lock: `/${name}-locks/${item}` });
     const waiting = (await zk.getChildren(`/${name}`)).children.sort().map(pathsOf);
-    for (let done: typeof waiting = []; done.length + waiting.length > 0; ) {
+    for (let done: typeof waiting = []; done.length + waiting.length > 0;) {
       const next = waiting.splice(0, inFlight);
       await Promise.all([
         zk.multi([

@@ -70,7 +70,7 @@ export async function rates(rounds: number): Promise<void> {
     const server = isPeer ? peer : ours;
     if (server === undefined) continue;
     await using clients = await ClientProcesses.start(system, server.port, PROCESSES);
-    // Jobs run in an AsyncLocalStorage, which on Node 20 slows down all promises of the process.
+    // Jobs have their own processes, so that they leave nothing behind for the other rows.
     await using workers = await ClientProcesses.start(system, server.port, WORKERS);
     const ownRows = rows.filter(({ measure }) => takesPart(system, measure));
     const ofJobs = ownRows.map(({ measure }) => measure).filter(({ jobs }) => jobs !== undefined);
@@ -110,7 +110,7 @@ export function printTable(titles: readonly string[], rows: readonly (string | n
 }
 
 async function warmUp(measures: readonly Measure[], server: Server, clients: ClientProcesses): Promise<void> {
-  for (const endsAt = performance.now() + WARM_UP_MS; performance.now() < endsAt; ) {
+  for (const endsAt = performance.now() + WARM_UP_MS; performance.now() < endsAt;) {
     for (const measure of measures) await runRound(measure, server, clients);
   }
 }

@@ -65,21 +65,15 @@ const ownNumbers = new CachedAtomicLong(numbers, 100);
 async function askPrice({ signal }: Ownership): Promise<number> {
   for (;;) {
     const service = await prices.waitForInstance({ signal, timeoutMs });
-    // The call ends with the lease, or after two seconds. From Node 20.3 on, `AbortSignal.any` can join the two.
     signal.throwIfAborted();
-    const call = new AbortController();
-    const abort = () => call.abort();
-    const timer = setTimeout(abort, 2_000);
-    signal.addEventListener('abort', abort);
+    // The call ends with the lease, or after two seconds.
+    const call = AbortSignal.any([signal, AbortSignal.timeout(2_000)]);
     try {
-      const response = await fetch(buildUri(service), { signal: call.signal });
+      const response = await fetch(buildUri(service), { signal: call });
       if (response.ok) return Number(await response.text());
     } catch {
       // If the lease is lost, stop before another gateway starts a call in its place.
       signal.throwIfAborted();
-    } finally {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', abort);
     }
     // After two errors the provider avoids the instance for a while.
     prices.noteError(service);

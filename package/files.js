@@ -7,7 +7,7 @@ export const toFile = (path) => fileURLToPath(new URL(`../${path}`, import.meta.
 
 export const read = (path) => readFileSync(toFile(path), 'utf8');
 
-/** The files at any depth, with paths that start at the folder. Node 20.0 can't list them by itself. */
+/** The files at any depth, with paths that start at the folder. */
 export const filesBelow = (folder) =>
   readdirSync(toFile(folder), { withFileTypes: true }).flatMap((entry) =>
     entry.isDirectory() ? filesBelow(`${folder}/${entry.name}`).map((path) => `${entry.name}/${path}`) : entry.name,

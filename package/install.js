@@ -23,6 +23,6 @@ export function installIfMissing(folder = '.', what = 'the packages') {
     shell: true,
   });
   if (status === 0) return;
-  console.error('`npm ci` failed. It needs the npm registry, and Node 20.19+ or 22.12+.');
+  console.error('`npm ci` failed. It needs the npm registry, and Node 26 or later.');
   process.exit(1);
 }

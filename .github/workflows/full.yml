@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 180
     # The stages need Debian's packages, and root for their namespaces.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     env:
       NEWEST_TOOLS: "1"
@@ -39,7 +39,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - run: npm ci --no-audit --no-fund
       - run: npm run sim -- --minutes 60
 
@@ -50,6 +50,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - run: npm ci --no-audit --no-fund
       - run: npm run sim -- --planted-bugs

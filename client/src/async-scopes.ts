@@ -1,9 +1,7 @@
 /**
  * Values that follow async work, such as the locks that it holds and the span that it belongs to.
  *
- * What must always hold:
- * - A closed scope counts for nothing, also for work that outlives it.
- * - The storage is off while no scope is open. Before Node 24, it makes every promise of the process slower.
+ * A closed scope counts for nothing, also for work that outlives it.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 
@@ -15,7 +13,6 @@ interface Scope<Value> {
 
 export class AsyncScopes<Value> {
   readonly #storage = new AsyncLocalStorage<Scope<Value> | undefined>();
-  #openCount = 0;
 
   /** Runs `work` in a scope, which ends when `work` has settled. */
   run<T>(value: Value, work: () => T | Promise<T>): Promise<T> {
@@ -33,12 +30,10 @@ export class AsyncScopes<Value> {
 
   async #open<T>(scope: Scope<Value>, work: () => T | Promise<T>): Promise<T> {
     scope.isOpen = true;
-    this.#openCount++;
     try {
       return await this.#storage.run(scope, work);
     } finally {
       scope.isOpen = false;
-      if (--this.#openCount === 0) this.#storage.disable();
     }
   }
 
@@ -52,7 +47,7 @@ export class AsyncScopes<Value> {
 
   /** Calls `run` outside these scopes. The stores of other libraries stay. */
   outside<T>(run: () => T): T {
-    return this.#openCount === 0 || this.#storage.getStore() === undefined ? run() : this.#storage.run(undefined, run);
+    return this.#storage.getStore() === undefined ? run() : this.#storage.run(undefined, run);
   }
 }
 

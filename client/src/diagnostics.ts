@@ -9,8 +9,7 @@
  *     zookeeper:client              a client was started or closed, or its connection state changed
  *     zookeeper:retry               each failed attempt in the retry loop
  */
-// A named import would fail on an old Node before the entry point could check the version.
-import diagnostics from 'node:diagnostics_channel';
+import { tracingChannel } from 'node:diagnostics_channel';
 import type { KeeperStateName, SessionId } from 'zookeeper-protocol-ts';
 import { withJson } from 'zookeeper-protocol-ts/internal';
 import { publisher } from './channels/publisher.ts';
@@ -69,15 +68,10 @@ export interface RetryMessage {
   readonly error: unknown;
 }
 
-const requests = diagnostics.tracingChannel<unknown, RequestMessage>('zookeeper:request');
+const requests = tracingChannel<RequestMessage>('zookeeper:request');
 
-/** Whether any request channel has a subscriber. (`TracingChannel` itself reports this only in later Node versions.) */
-export const isTracingRequests = (): boolean =>
-  requests.start.hasSubscribers ||
-  requests.asyncEnd.hasSubscribers ||
-  requests.error.hasSubscribers ||
-  requests.end.hasSubscribers ||
-  requests.asyncStart.hasSubscribers;
+/** Whether any request channel has a subscriber. */
+export const isTracingRequests = (): boolean => requests.hasSubscribers;
 
 /** Runs a request and publishes its tracing events. `run` gets the message, for the session to fill in. */
 export function traceRequest<T>(

@@ -16,9 +16,7 @@ declare module '@nestjs/common' {
     inject?: (InjectionToken | { token: InjectionToken; optional: boolean })[];
   }
   export type Provider =
-    | FactoryProvider
-    | { provide: InjectionToken; useClass: Type }
-    | { provide: InjectionToken; useValue: unknown };
+    FactoryProvider | { provide: InjectionToken; useClass: Type } | { provide: InjectionToken; useValue: unknown };
   export interface ModuleMetadata {
     imports?: (Type | DynamicModule)[];
     providers?: Provider[];

@@ -40,7 +40,7 @@ export class Asn1Value {
 
   static #readAll(bytes: Buffer, depth: number, { untilEndMark = false } = {}): Asn1Value[] {
     const values: Asn1Value[] = [];
-    for (let at = 0; untilEndMark ? bytes[at] !== 0 || bytes[at + 1] !== 0 : at < bytes.length; ) {
+    for (let at = 0; untilEndMark ? bytes[at] !== 0 || bytes[at + 1] !== 0 : at < bytes.length;) {
       const value = new Asn1Value(bytes.subarray(at), depth);
       values.push(value);
       at += value.encoded.length;

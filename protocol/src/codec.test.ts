@@ -4,7 +4,7 @@
  */
 // @module-tag long
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Codec } from './codec.ts';
 import { toSessionId, toXid, toZxid } from './ids.ts';

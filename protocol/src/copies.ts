@@ -4,13 +4,6 @@
  * classes, yet must understand what another made. Inside the packages, errors are therefore compared by `code`.
  */
 
-// Node has the symbols of `using` from 20.4 on. An earlier one gets them here, because no bundler drops this file, and it
-// runs before our classes. The keys are those that esbuild and tsx fall back to. A program's own polyfill may replace them.
-for (const name of ['dispose', 'asyncDispose']) {
-  if (!(name in Symbol))
-    Reflect.defineProperty(Symbol, name, { value: Symbol.for(`Symbol.${name}`), writable: true, configurable: true });
-}
-
 /** Any class, also one whose constructor is private. */
 type Class = { readonly prototype: object };
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FRAME_BYTES_MAX_DEFAULT, FrameReader } from './framing.ts';
 import { MarshallingError } from './marshalling-error.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { counterOf, epochOf, makeZxid, toEpoch, toHex, toSessionId, toXid, toZxid } from './ids.ts';
 

@@ -128,14 +128,7 @@ export interface SimulatedProcess {
  * - `serverSplit`: a server can't reach the others.
  */
 export type FaultKind =
-  | 'freeze'
-  | 'kill'
-  | 'sigterm'
-  | 'cutOff'
-  | 'disconnect'
-  | 'slowCall'
-  | 'serverCrash'
-  | 'serverSplit';
+  'freeze' | 'kill' | 'sigterm' | 'cutOff' | 'disconnect' | 'slowCall' | 'serverCrash' | 'serverSplit';
 
 export interface FaultOptions {
   /** Faults begin within this time. */

@@ -9,12 +9,7 @@ import { shareClasses } from 'zookeeper-protocol-ts/internal';
  * - `STUCK`: a run did not end.
  */
 export type SimulationErrorCode =
-  | 'CHECK_FAILED'
-  | 'CRASHED'
-  | 'REFUSED'
-  | 'NOT_DETERMINISTIC'
-  | 'NEVER_REACHED'
-  | 'STUCK';
+  'CHECK_FAILED' | 'CRASHED' | 'REFUSED' | 'NOT_DETERMINISTIC' | 'NEVER_REACHED' | 'STUCK';
 
 /** A simulation has found something wrong. The message tells the story. `cause` is what the simulated code threw. */
 export class SimulationError extends Error {

@@ -6,7 +6,6 @@ import { BUSY_WRITER, BusyWriter, hostThat } from '../support/embedded/busy-writ
 import { hostIn } from '../support/manual/first-program.fixture.ts';
 import { startProgram } from '../support/process/program.fixture.ts';
 import { run, write } from '../support/process/user.fixture.ts';
-import { nodeFolder } from './nodes.fixture.ts';
 
 const folder = inject('folder');
 const binary = (name: string): string => join(folder, 'node_modules/.bin', name);
@@ -65,14 +64,13 @@ await client.close();
 console.log('opened');
 `;
 
-describe.for([20, 22, 24, 26])("under the permission model of Node %d, the error's flags open", (version) => {
-  it.for(['a missing folder', 'an empty one'])('%s', async (state, context) => {
-    const node = join(nodeFolder(version, context), 'node');
+describe("under Node's permission model, the error's flags open", () => {
+  it.for(['a missing folder', 'an empty one'])('%s', async (state) => {
+    const node = process.execPath;
     const cwd = await write(await mkdtemp(join(folder, 'permission-')), { 'main.mjs': OPENS });
     if (state === 'an empty one') await mkdir(join(cwd, 'state/data'), { recursive: true });
     const code = [join(folder, 'node_modules'), join(folder, 'package.json'), join(cwd, 'main.mjs')];
-    const model = version === 20 ? '--experimental-permission' : '--permission';
-    const flags = ['--no-warnings', model, ...code.map((path) => `--allow-fs-read=${path}`)];
+    const flags = ['--no-warnings', '--permission', ...code.map((path) => `--allow-fs-read=${path}`)];
     const advice = /Start Node with (.*)/.exec(await run(node, [...flags, 'main.mjs'], { cwd }))?.[1];
     const advised = advice?.replaceAll('"', '').split(' ') ?? expect.unreachable('there is no advice');
     expect(await run(node, [...flags, ...advised, 'main.mjs'], { cwd })).toBe('opened\n');

@@ -15,16 +15,14 @@ import {
 import { startProgram } from '../support/process/program.fixture.ts';
 import { inFunction, root, run, write } from '../support/process/user.fixture.ts';
 import { PARTS_OF_SERVER, partsOfServerIn } from './bundles.fixture.ts';
-import { nodeFolder } from './nodes.fixture.ts';
-import { OLDEST_NODE } from './nodes.setup.ts';
 
 const folder = inject('folder');
 
 /** The first process leads, and hosts the folder. It is killed, and the second takes over both. */
-async function electAndKill(node: string, file: string, cwd: string): Promise<void> {
-  const first = startProgram(node, [file], { cwd });
+async function electAndKill(file: string, cwd: string): Promise<void> {
+  const first = startProgram(process.execPath, [file], { cwd });
   await Promise.all([LEADING, ...OTHERS].map(first.prints));
-  const second = startProgram(node, [file], { cwd });
+  const second = startProgram(process.execPath, [file], { cwd });
   await Promise.all([WAITING, /^importing$/m, /^greeting: hello$/m].map(second.prints));
   expect(second.stdout).not.toMatch(LEADING);
   expect(hostIn(cwd)).toBe(first.pid);
@@ -36,9 +34,8 @@ async function electAndKill(node: string, file: string, cwd: string): Promise<vo
   expect(first.stderr + second.stderr).toMatch(/^zookeeper:recipe waiting .*\n$/);
 }
 
-it.for([OLDEST_NODE, 20, 22, 24, 26])('hands over after kill -9 on Node %d', async (version, context) => {
-  const node = join(nodeFolder(version, context), 'node');
-  await electAndKill(node, 'main.mjs', await write(join(folder, `first-${version}`), { 'main.mjs': FIRST_PROGRAM }));
+it('hands over after kill -9', async () => {
+  await electAndKill('main.mjs', await write(join(folder, 'first'), { 'main.mjs': FIRST_PROGRAM }));
 });
 
 /** CommonJS has no `await` outside of a function. */
@@ -66,5 +63,5 @@ it.each([
   const empty = await mkdtemp(join(tmpdir(), 'alone-'));
   onTestFinished(() => rm(empty, { recursive: true }));
   await cp(bundle, join(empty, file));
-  await electAndKill(process.execPath, file, empty);
+  await electAndKill(file, empty);
 });

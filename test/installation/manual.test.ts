@@ -2,7 +2,7 @@
 
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { expect, inject, it } from 'vitest';
 import { card, hasNoBrowser, openPage, shows } from '../support/console/browser.fixture.ts';
 import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
@@ -10,7 +10,6 @@ import { expectAtOnce, hostIn } from '../support/manual/first-program.fixture.ts
 import { brokenLinks } from '../support/manual/links.fixture.ts';
 import { startProgram } from '../support/process/program.fixture.ts';
 import { run, write } from '../support/process/user.fixture.ts';
-import { nodeFolder } from './nodes.fixture.ts';
 
 const installed = join(inject('folder'), 'node_modules/curator-ts');
 
@@ -30,7 +29,6 @@ it.skipIf(hasNoBrowser)('the tutorial ends with a killed leader, and its success
   const cwd = await mkdtemp(join(tmpdir(), 'tutorial-'));
   context.onTestFinished(() => rm(cwd, { recursive: true }));
   const env = {
-    PATH: `${nodeFolder(20, context)}${delimiter}${process.env.PATH}`,
     CONNECT: undefined,
     npm_config_prefer_offline: 'true',
     npm_config_audit: 'false',

@@ -7,19 +7,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestProject } from 'vitest/node';
 import { root, run, write } from '../support/process/user.fixture.ts';
-import { findNodes, type Nodes } from './nodes.setup.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
     /** Where the tools are. */
     folder: string;
     tarball: string;
-    nodes: Nodes;
   }
 }
 
-/** Tools of which there are two versions have a folder each: tests import them by their own names. */
-const WORKSPACES = { vitest3: { vitest: '3' }, vitest4: { vitest: '4' } };
+/** Tools of which there are several versions have a folder each: tests import them by their own names. */
+const WORKSPACES = { vitest3: { vitest: '3' }, vitest4: { vitest: '4' }, vitest5: { vitest: '5' } };
 const TOOLS = {
   '@nestjs/common': '11',
   '@nestjs/core': '11',
@@ -80,7 +78,6 @@ export default async function install(project: TestProject): Promise<() => Promi
     await run('npm', ['install', '--no-audit', '--no-fund'], { cwd: folder }).catch((cause: unknown) => {
       throw new Error('the tools could not be installed: these tests need the npm registry', { cause });
     });
-    project.provide('nodes', await findNodes(join(folder, 'nodes')));
     project.provide('folder', folder);
     project.provide('tarball', tarball);
     return remove;

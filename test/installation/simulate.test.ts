@@ -9,7 +9,6 @@ import { describe, expect, inject, it } from 'vitest';
 import { blocksOf, programsOf } from '../support/manual/blocks.fixture.ts';
 import { TUTORIAL_OPTIONS } from '../support/manual/pages.fixture.ts';
 import { root, run, write } from '../support/process/user.fixture.ts';
-import { nodeFolder } from './nodes.fixture.ts';
 import { BUDGET, LOADING, MODULES, SURROUNDINGS_COUNT, surroundings } from './simulate.fixture.ts';
 import { runTests, TEST_RUNNERS, writeTests } from './test-runners.fixture.ts';
 
@@ -119,19 +118,19 @@ it.concurrent.for(['vitest', 'jest'] as const)("the search ends before %s's time
   expect(output).toMatch(/only \d+ of 1000000 seeds fit into the budget of 16\.0 s/);
 });
 
-it('equal seeds give equal runs on Node 20 and on the current LTS', async (context) => {
+it('equal seeds give equal runs in two processes', async () => {
   const cwd = await writeTests('simulate-nodes', TEST_RUNNERS['node:test'], right);
   await write(cwd, { 'both.mjs': "import './billing.test.mjs';\nimport './others.test.mjs';" });
-  const storiesOn = async (version, seed) => {
-    const output = await run(join(nodeFolder(version, context), 'node'), ['both.mjs'], {
+  const storiesOf = async (seed) => {
+    const output = await run(process.execPath, ['both.mjs'], {
       cwd,
       env: { CURATOR_SEED: seed },
     });
     return output.match(/^simulate: seed .*|^ *[\d.]+ s {2}.*/gm);
   };
   for (const seed of ['3', '4']) {
-    const [old, current] = await Promise.all([storiesOn(20, seed), storiesOn(26, seed)]);
-    expect(old.filter((line) => line.includes('passes, with the hash'))).toHaveLength(3);
-    expect(current).toEqual(old);
+    const [first, second] = await Promise.all([storiesOf(seed), storiesOf(seed)]);
+    expect(first.filter((line) => line.includes('passes, with the hash'))).toHaveLength(3);
+    expect(second).toEqual(first);
   }
 });

@@ -69,7 +69,7 @@ export async function writeTests(
   const cwd = await write(join(folder, name), { 'package.json': {}, ...Object.fromEntries(sources) });
   const ending = format === 'esm' ? '.test.mjs' : '.test.cjs';
   const files = sources.map(([file = '']) => file);
-  const options = [`--format=${format}`, '--target=node20', '--outdir=.', `--out-extension:.js=${ending}`];
+  const options = [`--format=${format}`, '--target=node26', '--outdir=.', `--out-extension:.js=${ending}`];
   await run(binary('esbuild'), [...files, ...options, '--log-level=warning'], { cwd });
   return cwd;
 }

@@ -1,8 +1,6 @@
 /** Test runs with servers: what `curator-ts/testing/setup` gives them, and that nothing is left of them. */
-import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { write } from '../support/process/user.fixture.ts';
-import { nodeFolder } from './nodes.fixture.ts';
 import { runTests, TEST_RUNNERS, type TestRunner, writeTests } from './test-runners.fixture.ts';
 
 /** `TEST_FILES=200` tries a large project. */
@@ -33,13 +31,10 @@ for (const title of ['first', 'second']) {
   const files = { a: test, b: test };
   const serversOf = (output: string): string[] => output.match(/uses \S+/g) ?? [];
 
-  it.for(runners)('%s', async ([name, runner], context) => {
+  it.for(runners)('%s', async ([name, runner]) => {
     const cwd = await writeTests(`setup-${name.replace(':', '-')}`, runner, files);
     await write(cwd, runner.setup.files ?? {});
-    const [command, ...words] = runner.command;
-    // node:test has a global set-up from Node 24 on.
-    const program = name === 'node:test' ? join(nodeFolder(24, context), 'node') : command;
-    const { passes, output } = await runTests([program, ...words, ...(runner.setup.words ?? [])], cwd);
+    const { passes, output } = await runTests([...runner.command, ...(runner.setup.words ?? [])], cwd);
     expect(passes, output).toBe(true);
     expect(serversOf(output)).toHaveLength(4);
     expect(new Set(serversOf(output)).size).toBe(1);

@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, inject, it } from 'vitest';
+import { isSkipped } from '../support/process/needed-programs.fixture.ts';
 import {
   IMPORTS,
   inFunction,
@@ -14,7 +15,6 @@ import {
   withClose,
   write,
 } from '../support/process/user.fixture.ts';
-import { nodeFolder } from './nodes.fixture.ts';
 
 const folder = inject('folder');
 const binary = (name: string): string => join(folder, 'node_modules/.bin', name);
@@ -26,8 +26,12 @@ const COMMONJS = REQUIRES + inFunction(withClose(JOB) + PRINT);
 const testOf = (imports: string, code: string): string => `${imports}
 it('leads and locks', async () => {${code}expect(result).toBe('${RIGHT}');\n});\n`;
 
-it.each(['vitest3', 'vitest4'])('%s', async (name) => {
-  const test = testOf(`import { expect, it } from 'vitest';${IMPORTS}`, JOB);
+it.each(['vitest3', 'vitest4', 'vitest5'])('%s', async (name) => {
+  const test = testOf(
+    `import { isSkipped } from '../support/process/needed-programs.fixture.ts';
+import { expect, it } from 'vitest';${IMPORTS}`,
+    JOB,
+  );
   const cwd = await project(name, { 'main.test.ts': test });
   expect(await run('npx', ['vitest', 'run'], { cwd })).toMatch(/Tests .*1 passed/);
 });
@@ -70,7 +74,7 @@ it.each([
   ['CommonJS', 'cjs', 'out.cjs', IMPORTS + inFunction(JOB + PRINT)],
 ])('esbuild, into one file: %s', async (_, format, outfile, code) => {
   const cwd = await project(`esbuild-${format}`, { 'main.ts': code });
-  const options = ['--bundle', '--platform=node', '--target=node20', `--format=${format}`, `--outfile=${outfile}`];
+  const options = ['--bundle', '--platform=node', '--target=node26', `--format=${format}`, `--outfile=${outfile}`];
   await run(binary('esbuild'), ['main.ts', ...options], { cwd });
   expect(await runAlone(cwd, outfile)).toBe(`${RIGHT}\n`);
 });
@@ -94,26 +98,21 @@ it.each([
   expect(await run(binary(name), words, { cwd })).toBe(`${RIGHT}\n`);
 });
 
-it.for([20, 22, 24, 26])('Node %d', async (version, context) => {
-  const node = join(nodeFolder(version, context), 'node');
-  const cwd = await project(`node${version}`, {
-    'main.mjs': MODULE,
-    'main.cjs': COMMONJS,
-    'main.mts': MODULE,
-    'using.mts': IMPORTS + JOB + PRINT,
-  });
-  const files = ['main.mjs', 'main.cjs'];
-  // Node strips types by itself from 22.18 on, and knows `await using` from 24 on.
-  if (version >= 22) files.push('main.mts');
-  if (version >= 24) files.push('using.mts');
-  for (const file of files) expect(await run(node, [file], { cwd })).toContain(`${RIGHT}\n`);
+it('Node, also with types and `await using`', async () => {
+  const files = { 'main.mjs': MODULE, 'main.cjs': COMMONJS, 'main.mts': IMPORTS + JOB + PRINT };
+  const cwd = await project('node', files);
+  for (const file of Object.keys(files)) expect(await run(process.execPath, [file], { cwd })).toContain(`${RIGHT}\n`);
 });
 
-it.for([16, 18])('Node %d is told what is needed', async (version, context) => {
-  const node = join(nodeFolder(version, context), 'node');
-  const cwd = await project(`node${version}`, { 'main.mjs': MODULE, 'main.cjs': COMMONJS });
-  const message = `curator-ts needs Node 20 or later; this is Node ${version}.`;
-  for (const file of ['main.mjs', 'main.cjs', binary('zkserver'), binary('zkcli'), binary('zktxnlog')]) {
-    await expect(run(node, [file, 'version'], { cwd })).rejects.toThrow(message);
-  }
-});
+it.skipIf(isSkipped('older versions of Node', ['micromamba'])).for([20, 22, 24])(
+  'Node %d is told what is needed',
+  async (version) => {
+    const cwd = await project(`node${version}`, { 'main.mjs': MODULE, 'main.cjs': COMMONJS });
+    const prefix = join(cwd, 'runtime');
+    await run('micromamba', ['create', '-y', '-q', '-c', 'conda-forge', '-p', prefix, `nodejs=${version}`], { cwd });
+    const message = `curator-ts needs Node 26 or later; this is Node ${version}.`;
+    for (const file of ['main.mjs', 'main.cjs', binary('zkserver'), binary('zkcli'), binary('zktxnlog')]) {
+      await expect(run(join(prefix, 'bin/node'), [file, 'version'], { cwd })).rejects.toThrow(message);
+    }
+  },
+);

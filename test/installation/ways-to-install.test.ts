@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import { root, run, write } from '../support/process/user.fixture.ts';
-import { nodeFolder } from './nodes.fixture.ts';
 
 const folder = inject('folder');
 const ORDINARY = 65534;
@@ -73,7 +72,7 @@ describe.each(users)('%s', (_, uid) => {
     if (uid !== undefined) await run('chown', ['-R', String(uid), home], { cwd: folder });
   });
 
-  it.for(ways)('installs from %s', async ([name, source], context) => {
+  it.for(ways)('installs from %s', async ([name, source]) => {
     const cwd = await write(join(home, name.replaceAll(' ', '-')), {
       'package.json': { private: true },
       'main.mjs': program,
@@ -83,10 +82,7 @@ describe.each(users)('%s', (_, uid) => {
     if (uid !== undefined) await run('chown', ['-R', String(uid), cwd], { cwd });
     // npm 12 asks for the first option; the others don't know it, or have it by default.
     await run('npm', ['install', '--allow-git=root', '--no-audit', '--no-fund', await source()], { cwd, env, uid });
-    for (const version of [24, 20]) {
-      const node = join(nodeFolder(version, context), 'node');
-      expect(await runFirstProgram(node, cwd, uid)).toMatch(LEADING);
-    }
+    expect(await runFirstProgram(process.execPath, cwd, uid)).toMatch(LEADING);
     expect(await run('npx', ['zkserver', '--version'], { cwd, env, uid })).toMatch(/version \d+\.\d+\.\d+/);
     const [log, snapshot] = await Promise.all(tools.map((words) => run('npx', words, { cwd, env, uid })));
     expect(log).toContain('createContainer /master');

@@ -88,7 +88,7 @@ async function bundle(sources: readonly string[], aliases: Aliases, dir: string)
     tsconfig: false,
     treeshake: false,
     logLevel: 'silent',
-    transform: { target: 'node20' },
+    transform: { target: 'es2025' },
     plugins: [
       {
         name: 'stay-in-place',

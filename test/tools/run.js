@@ -1,6 +1,5 @@
 /** `node test/tools/run.js PART [words in paths] [options of Vitest]` runs a part of `parts.js`, once. */
 import { spawnSync } from 'node:child_process';
-import { delimiter, dirname } from 'node:path';
 import { toFile } from '../../package/files.js';
 import { PARTS, VITEST } from './parts.js';
 
@@ -19,13 +18,7 @@ const passed = runs.map(passes).every(Boolean);
 console.log(`${passed ? 'Passed' : 'FAILED'} in ${Math.round(process.uptime())} s.`);
 process.exitCode = passed ? 0 : 1;
 
-function passes({ files, only = [], without = [], env, workers = 2, config = 'vitest.config.ts', isOnGateNode }) {
-  const node = (isOnGateNode && process.env.GATE_NODE) || process.execPath;
-  // The programs that the tests start get that Node too.
-  const ofNode = node !== process.execPath && {
-    PATH: dirname(node) + delimiter + process.env.PATH,
-    NODE_COMPILE_CACHE: undefined,
-  };
+function passes({ files, only = [], without = [], env, workers = 2, config = 'vitest.config.ts' }) {
   const filters = [only.join(' || '), ...without.map((tag) => `!${tag}`)].filter(Boolean);
   const command = [
     VITEST,
@@ -38,9 +31,9 @@ function passes({ files, only = [], without = [], env, workers = 2, config = 'vi
     ...(options.join().includes('--maxWorkers') ? [] : [`--maxWorkers=${workers}`]),
     ...options,
   ];
-  const { status, stderr } = spawnSync(node, command, {
+  const { status, stderr } = spawnSync(process.execPath, command, {
     cwd: toFile(''),
-    env: { ...process.env, ...ofNode, ...env, TEST_TAGS: JSON.stringify({ only, without }) },
+    env: { ...process.env, ...env, TEST_TAGS: JSON.stringify({ only, without }) },
     stdio: ['ignore', 'inherit', 'pipe'],
     maxBuffer: Infinity,
   });

@@ -1,10 +1,9 @@
-// A named import would fail on an old Node before the entry point could check the version.
-import diagnostics from 'node:diagnostics_channel';
+import { channel } from 'node:diagnostics_channel';
 import { withJson } from 'zookeeper-protocol-ts/internal';
 
 /** A channel for messages of one type. The message is built only if there is a subscriber. */
 export function publisher<Message extends object>(name: string): (toMessage: () => Message) => void {
-  const messages = diagnostics.channel(name);
+  const messages = channel(name);
   return (toMessage) => {
     if (messages.hasSubscribers) messages.publish(withJson(toMessage()));
   };

@@ -125,7 +125,7 @@ async function readTls(properties: ClientProperties): Promise<TlsOptions> {
   const isAnyProtocol = properties.text(`${SSL}protocol`) === 'TLS';
   return toConnectionOptions({
     ...(keyStore && readKeyStore({ ...keyStore, keyLocation })),
-    // Java ends a chain at any trusted certificate. The option covers a server's own, from Node 20.18 on.
+    // Java ends a chain at any trusted certificate. The option covers a server's own.
     ...(trustStore && { ca: readTrustStore(trustStore).map(toTrustAnchor), allowPartialTrustChain: true }),
     ciphers: fromList('ciphersuites', toOpenSslCiphers),
     ...(fromList('enabledProtocols', toProtocolRange) ?? (isAnyProtocol ? {} : fromList('protocol', toProtocolRange))),

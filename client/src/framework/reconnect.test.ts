@@ -72,7 +72,7 @@ describe.each(SERVERS)('a client of %s', (connectString) => {
     let dials = 0;
     const runMinute = async (): Promise<number> => {
       const before = dials;
-      for (const end = machine.now + 60_000; machine.now < end && dials - before < 1000; ) {
+      for (const end = machine.now + 60_000; machine.now < end && dials - before < 1000;) {
         await pass(0);
         if (machine.link.closed || machine.link.ended) await pass(100);
         else serve(machine.link, ++dials);

@@ -177,7 +177,7 @@ async function overcome(
   // The namespace's own znode is a container: it may have been deleted since the client made it.
   const isInNamespaceRoot = parent === scope.namespace.root;
   let attempts = parents || containers || isInNamespaceRoot ? PARENT_ATTEMPTS : 0;
-  for (let error = firstError; ; ) {
+  for (let error = firstError; ;) {
     // The second create, after the parents, can also find the znode (CURATOR-719).
     if (hasCode<NodeExistsError>(error, 'NODE_EXISTS')) {
       const existing = await useExisting(zk, path, request, caller, error);

@@ -473,7 +473,7 @@ export class FakeServer {
       if (mode !== undefined && (mode !== 'recursive' || type !== EventType.NodeChildrenChanged)) isWatching = true;
     }
     if (type === EventType.NodeChildrenChanged) return isWatching;
-    for (let at = path; at !== '/' && !isWatching; ) {
+    for (let at = path; at !== '/' && !isWatching;) {
       at = parentOf(at);
       isWatching = watches.get(`data ${at}`) === 'recursive';
     }

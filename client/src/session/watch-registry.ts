@@ -350,7 +350,7 @@ function addAll(watchers: ReadonlySet<Watcher> | undefined, into: Set<Watcher>):
 
 function* pathAndAncestors(path: string): Generator<string> {
   yield path;
-  for (let at = path; at !== '/'; ) {
+  for (let at = path; at !== '/';) {
     at = parentOf(at);
     yield at;
   }

@@ -3,7 +3,7 @@
  * the way the old of each change is the new of the one before it. A change without a gap hides nothing that the server
  * did.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ErrorCode, NO_SESSION, nameOf, parentOf } from 'zookeeper-protocol-ts';
 import { CuratorFramework } from '../framework/framework.ts';

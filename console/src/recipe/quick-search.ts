@@ -57,7 +57,7 @@ export async function quickSearch(zk: ZooKeeper, skipped: readonly string[], sig
     if (count > 0) folders.push({ path, names: first(count) });
     else findings.entered.add(path);
   };
-  for (let round = ['/']; round.length > 0; ) {
+  for (let round = ['/']; round.length > 0;) {
     await inBatches(round, examine);
     round = [];
     folders.sort((a, b) => b.names.length - a.names.length);

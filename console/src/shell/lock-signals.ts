@@ -1,6 +1,4 @@
 /** The signals of `zkcli lock`. Before there is a command most end the wait. From then on they are the command's. */
-// For `Symbol.dispose` before Node 20.4.
-import 'zookeeper-client-ts';
 import { constants } from 'node:os';
 import type { GatedCommand } from './gated-command.ts';
 

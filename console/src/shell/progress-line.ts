@@ -1,6 +1,3 @@
-// For `Symbol.dispose` before Node 20.4.
-import 'zookeeper-client-ts';
-
 const PAUSE_MS = 250;
 const ERASE_LINE = '\r\x1b[K';
 

@@ -5,7 +5,7 @@
  *     PORT=3000 npm start
  *     curl -X POST localhost:3000/carts/17/checkout
  *
- * `npm test` needs no server. With Nest 12, jest needs Node 24.9 or later.
+ * `npm test` needs no server.
  */
 import { Logger } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';

@@ -33,8 +33,7 @@ interface Observable {
 }
 
 type Outcome =
-  | { readonly kind: 'returned'; readonly value: unknown }
-  | { readonly kind: 'threw'; readonly error: unknown };
+  { readonly kind: 'returned'; readonly value: unknown } | { readonly kind: 'threw'; readonly error: unknown };
 
 /**
  * Awaits the work. If it gives an Observable, at once or behind a promise, this subscribes in the caller's async context.

@@ -56,7 +56,7 @@ export class KnownList {
   /** Up to `max` contenders that block a listed one, nearest first. Readers don't block readers. */
   predecessorsOf({ name, lineName }: Named, max: number): string[] {
     const predecessors: string[] = [];
-    for (let place = this.#places.get(name) ?? 0; predecessors.length < max; ) {
+    for (let place = this.#places.get(name) ?? 0; predecessors.length < max;) {
       place = lineName === '__READ__' ? (this.#beforeReader[place] ?? -1) : place - 1;
       if (place < this.#front) break;
       const other = this.names[place];

@@ -139,7 +139,7 @@ export class LockNode {
 
   /** The contenders to wait for, nearest first; none if it is our turn. Undefined if our znode is not in the line. */
   async predecessors(signal: AbortSignal): Promise<readonly string[] | undefined> {
-    for (let place = this.#place; place !== undefined && place === this.#place; ) {
+    for (let place = this.#place; place !== undefined && place === this.#place;) {
       const predecessors = await place.predecessors(signal);
       const givenUp = predecessors?.filter((name) => this.#isGivenUp(name)) ?? NONE;
       for (const name of givenUp) place.noteGone(name);

@@ -1,9 +1,6 @@
 /**
  * Who is calling? Java asks the thread, and this file asks the async context. Code inside a lock's `using`, and
  * everything that it calls, owns the lock. Code inside a recipe's callback must not wait for that callback to end.
- *
- * Open a scope only around the program's code, and never around a wait of ours. Before Node 24, an open scope makes
- * every `await` of the process slower.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { AsyncScopes, lockScopes, outsideLocks, warnOfMistake } from 'zookeeper-client-ts/internal';

@@ -106,7 +106,7 @@ export function toKeyList(given: Iterable<number>): KeyList {
 export function hasKey(list: KeyList | undefined, key: number): boolean {
   const keys = list?.fingerprints ?? [];
   let low = 0;
-  for (let high = keys.length; low < high; ) {
+  for (let high = keys.length; low < high;) {
     const middle = (low + high) >>> 1;
     if ((keys[middle] ?? 0) < key) low = middle + 1;
     else high = middle;

@@ -23,8 +23,7 @@ export interface ShardsEvents {
 }
 
 export type RunEnd =
-  | { readonly outcome: 'returned' | 'stopped' | 'lost' }
-  | { readonly outcome: 'failed'; readonly error: unknown };
+  { readonly outcome: 'returned' | 'stopped' | 'lost' } | { readonly outcome: 'failed'; readonly error: unknown };
 
 /** A line names so many keys, and counts the others. */
 const NAMED_KEYS_MAX = 3;

@@ -1,4 +1,4 @@
-/** Signals that waits share or reuse. On Node 20, a new one costs a fifth of the CPU time of a whole lock. */
+/** Signals that waits share or reuse, because a new one is costly beside the rest of a lock. */
 import type { Clock } from 'zookeeper-client-ts';
 import { getOrCreate, onAbort } from 'zookeeper-client-ts/internal';
 

@@ -1,6 +1,4 @@
 /** How every queue closes, and how it reports errors while it runs. */
-// For `Symbol.asyncDispose` before Node 20.4.
-import 'zookeeper-client-ts';
 
 /** How to close a queue. Choose a `timeoutMs` below your platform's time between SIGTERM and SIGKILL. */
 export interface CloseQueueOptions {

@@ -3,15 +3,7 @@ import { Decimal } from './decimal.ts';
 
 /** A value of an answer. Session ids are `bigint`: they don't fit a double, and are written as exact integers. */
 export type Json =
-  | null
-  | boolean
-  | number
-  | bigint
-  | string
-  | Decimal
-  | readonly Json[]
-  | JsonObject
-  | ReadonlyMap<string, Json>;
+  null | boolean | number | bigint | string | Decimal | readonly Json[] | JsonObject | ReadonlyMap<string, Json>;
 
 /** Use a `Map` for numeric keys, because an object would reorder them. */
 export interface JsonObject {

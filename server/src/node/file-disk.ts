@@ -328,7 +328,7 @@ class OpenFile implements DiskFile {
   /** @returns why it failed */
   #writeNow(offset: number, bytes: Uint8Array): Error | null {
     try {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         at += fs.writeSync(this.#descriptor, bytes, at, bytes.length - at, offset + at);
         this.#size = Math.max(this.#size, offset + at);
       }

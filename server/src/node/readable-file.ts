@@ -1,5 +1,3 @@
-// For `Symbol.dispose` before Node 20.4.
-import 'zookeeper-protocol-ts';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { ReadableFile } from '../storage/txn-log-reader.ts';
 

@@ -1,6 +1,4 @@
-// A named import of `statfs` would fail on an old Node, before the package can say which version it needs.
-import fs from 'node:fs';
-import { promisify } from 'node:util';
+import { statfs } from 'node:fs/promises';
 import type { VolumeFigures } from '../admin/prometheus.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Millis, Space } from '../ports.ts';
@@ -49,4 +47,4 @@ export class VolumeReader {
 
 /** The subfolder may be a volume of its own. */
 const spaceIn = (folder: string): Promise<Space | undefined> =>
-  promisify(fs.statfs)(versionFolder(folder)).then(toSpace, () => undefined);
+  statfs(versionFolder(folder)).then(toSpace, () => undefined);

@@ -73,7 +73,7 @@ export class SortedKeys {
   #placeOf(key: string): number {
     const keys = this.#lastFirst;
     let low = 0;
-    for (let high = keys.length; low < high; ) {
+    for (let high = keys.length; low < high;) {
       const middle = (low + high) >> 1;
       if ((keys[middle] as string) > key) low = middle + 1;
       else high = middle;

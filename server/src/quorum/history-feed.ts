@@ -145,7 +145,7 @@ export class HistoryFeed {
 /** @returns the result, or the error that ended it; undefined: there is more to do */
 function advance<Result>(steps: Generator<number, Result>): { readonly value: Result | Error } | undefined {
   try {
-    for (let bytes = 0; bytes < SLICE_BYTES; ) {
+    for (let bytes = 0; bytes < SLICE_BYTES;) {
       const next = steps.next();
       if (next.done === true) return next;
       bytes += next.value;

@@ -75,7 +75,7 @@ export const wire = (...messages: QuorumMessage[]): Buffer => packets(...message
 /** The types of the packets that were written since the last time. */
 export function typesIn(bytes: Buffer): number[] {
   const types: number[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     types.push(bytes.readInt32BE(at));
     const data = Math.max(bytes.readInt32BE(at + 12), 0);
     at += 20 + data;

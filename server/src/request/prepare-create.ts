@@ -20,10 +20,7 @@ import type { WriteFields } from './write-fields.ts';
 
 /** The operations that create a znode; they differ in what the flags may be, and in the transaction. */
 export type CreateOpCode =
-  | typeof OpCode.create
-  | typeof OpCode.create2
-  | typeof OpCode.createContainer
-  | typeof OpCode.createTTL;
+  typeof OpCode.create | typeof OpCode.create2 | typeof OpCode.createContainer | typeof OpCode.createTTL;
 
 /** Prepares any kind of create. The order of checks decides the error code, and follows Apache ZooKeeper. */
 export function prepareCreate(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toSessionId } from 'zookeeper-protocol-ts';
 import { InvariantError } from '../invariant.ts';
@@ -39,25 +39,29 @@ describe('the requests of a session', () => {
 
   it('are answered in the order in which they came, whatever the mixture', () => {
     fc.assert(
-      fc.property(fc.array(fc.boolean(), { maxLength: 60 }), fc.infiniteStream(fc.boolean()), (kinds, draws) => {
-        const requests = new SessionRequests<number>();
-        const answered: number[] = [];
-        const waiting: number[] = [];
-        const completeOne = (): void => {
-          const write = waiting.shift();
-          if (write === undefined) return;
-          answered.push(write, ...requests.complete(session, write));
-        };
-        kinds.forEach((waits, i) => {
-          const now = requests.accept(session, i, waits);
-          if (waits) waiting.push(i);
-          else if (now) answered.push(i);
-          if (draws.next().value) completeOne();
-        });
-        while (waiting.length > 0) completeOne();
-        expect(answered).toEqual(kinds.map((_, i) => i));
-        expect(requests.outstanding).toBe(0);
-      }),
+      fc.property(
+        fc.array(fc.boolean(), { maxLength: 60 }),
+        fc.iterator(fc.boolean(), { minLength: 60 }),
+        (kinds, draws) => {
+          const requests = new SessionRequests<number>();
+          const answered: number[] = [];
+          const waiting: number[] = [];
+          const completeOne = (): void => {
+            const write = waiting.shift();
+            if (write === undefined) return;
+            answered.push(write, ...requests.complete(session, write));
+          };
+          kinds.forEach((waits, i) => {
+            const now = requests.accept(session, i, waits);
+            if (waits) waiting.push(i);
+            else if (now) answered.push(i);
+            if (draws.next().value) completeOne();
+          });
+          while (waiting.length > 0) completeOne();
+          expect(answered).toEqual(kinds.map((_, i) => i));
+          expect(requests.outstanding).toBe(0);
+        },
+      ),
     );
   });
 });

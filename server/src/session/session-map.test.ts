@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { toSessionId } from 'zookeeper-protocol-ts';
 import { SessionMap } from './session-map.ts';

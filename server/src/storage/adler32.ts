@@ -28,7 +28,7 @@ export const adler32 = (bytes: Uint8Array, checksum: number = ADLER32_EMPTY): nu
 export function adler32At(view: DataView, start: number, length: number, checksum: number = ADLER32_EMPTY): number {
   let low = checksum & 0xffff;
   let high = checksum >>> 16;
-  for (let at = start; at < start + length; ) {
+  for (let at = start; at < start + length;) {
     const end = Math.min(at + BLOCK_BYTES, start + length);
     // Sixteen bytes a step, with two 16-bit sums in each number. `even` and `odd` sum the bytes by their index in a
     // word, and `earlier` sums the bytes before each word. A product adds both halves in its high half, with weights.

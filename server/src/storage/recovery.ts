@@ -67,8 +67,7 @@ export interface UnusableSnapshot {
  * changed.
  */
 export type RecoveryOutcome =
-  | { readonly recovered: Recovered; readonly database: Database }
-  | { readonly error: Error };
+  { readonly recovered: Recovered; readonly database: Database } | { readonly error: Error };
 
 /** Older snapshots are ignored, as in Apache ZooKeeper. */
 const CANDIDATES_MAX = 100;

@@ -36,7 +36,7 @@ export function snapshotContents(
         if (writer.length >= sliceBytes) yield writer.take();
       }
       yield writer.take();
-      for (let whole = false; !whole; ) {
+      for (let whole = false; !whole;) {
         whole = image.advance(sliceBytes);
         yield reuseMemory ? image.take() : Buffer.from(image.take());
       }

@@ -89,9 +89,7 @@ export function snapshotsIn(names: readonly string[]): SnapshotName[] {
 
 /** The compressor for a new snapshot. */
 export type SnapshotCompressor =
-  | { readonly kind: 'none' }
-  | { readonly kind: 'snappy' }
-  | { readonly kind: 'gz'; readonly gzip: Gzip };
+  { readonly kind: 'none' } | { readonly kind: 'snappy' } | { readonly kind: 'gz'; readonly gzip: Gzip };
 
 /** The port for gzip. */
 export interface Gzip {

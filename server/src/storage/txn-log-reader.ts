@@ -249,7 +249,7 @@ export class FileWindow {
 
   /** The position of the first non-zero byte at or after `offset`. */
   nonZeroFrom(offset: number): number | undefined {
-    for (let at = offset; at < this.size; ) {
+    for (let at = offset; at < this.size;) {
       const start = at - this.#chunkOffset;
       const inChunk = start >= 0 && start < this.#chunk.length;
       const rest = inChunk ? this.#chunk.bytes.subarray(start) : this.at(at, CHUNK_BYTES);

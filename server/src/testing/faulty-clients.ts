@@ -130,7 +130,7 @@ class FaultyStream implements Stream, StreamHandler {
   write(bytes: Uint8Array): void {
     if (this.#effects.size === 0) return this.#depart(bytes, 0);
     const answers = viewOf(bytes);
-    for (let start = 0; start < answers.length; ) {
+    for (let start = 0; start < answers.length;) {
       const end = start + LENGTH_BYTES + answers.readInt32BE(start);
       const answer = answers.subarray(start, end);
       start = end;

@@ -13,7 +13,7 @@ export function nearestExisting<T>(path: string, find: (path: string) => T | und
   const ends = [1];
   for (let end = path.indexOf('/', 1); end > 0; end = path.indexOf('/', end + 1)) ends.push(end);
   let nearest: T | undefined;
-  for (let low = 0, high = ends.length; low < high; ) {
+  for (let low = 0, high = ends.length; low < high;) {
     const middle = (low + high) >> 1;
     const found = find(path.slice(0, ends[middle]));
     nearest = found ?? nearest;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { PathIndex, PROBES_MAX } from './path-index.ts';
 import { ZnodePath } from './znode-path.ts';

@@ -325,7 +325,7 @@ export class ZnodeColumns {
 
   #addToAncestors(node: Znode, count: number, bytes: number): void {
     if (count === 0 && bytes === 0) return;
-    for (let above = this.#get(node, Column.parent) as Znode; above !== NO_PARENT; ) {
+    for (let above = this.#get(node, Column.parent) as Znode; above !== NO_PARENT;) {
       const page = this.#page(above);
       const at = startOf(above);
       page.setInt32(at + Column.descendants, page.getInt32(at + Column.descendants, true) + count, true);

@@ -51,7 +51,7 @@ export class Batch implements Iterable<Proposal> {
 
   /** Passes the place of each transaction in `bytes`. Unlike iteration, it allocates nothing. */
   scan(visit: (start: number, end: number) => void): void {
-    for (let at = 0; at < this.bytes.length; ) {
+    for (let at = 0; at < this.bytes.length;) {
       const next = this.#packetAfter(at);
       visit(at + PACKET_HEAD_BYTES, next - PACKET_TAIL_BYTES);
       at = next;

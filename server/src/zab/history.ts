@@ -137,7 +137,7 @@ export class History {
    */
   deliverUpTo(zxid: Zxid, bytesMax = Number.POSITIVE_INFINITY): Batch[] {
     const delivered: Batch[] = [];
-    for (let bytes = 0; bytes < bytesMax; ) {
+    for (let bytes = 0; bytes < bytesMax;) {
       const oldest = this.#pending.peek();
       const next = oldest?.upTo(zxid);
       if (next === undefined) return delivered;

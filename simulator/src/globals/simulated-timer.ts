@@ -1,6 +1,4 @@
 /** What `setTimeout`, `setInterval` and `setImmediate` return inside a guest. */
-// For `Symbol.dispose` before Node 20.4.
-import 'zookeeper-protocol-ts';
 import { AsyncResource } from 'node:async_hooks';
 import type { Timer } from 'zookeeper-client-ts';
 import type { Guest } from '../guest/guest.ts';

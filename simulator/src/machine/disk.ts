@@ -36,15 +36,7 @@ const DISK_OPTIONS_DEFAULT: DiskOptions = {
 };
 
 export type DiskOperation =
-  | 'list'
-  | 'open'
-  | 'read'
-  | 'write'
-  | 'truncate'
-  | 'sync'
-  | 'rename'
-  | 'remove'
-  | 'syncDirectory';
+  'list' | 'open' | 'read' | 'write' | 'truncate' | 'sync' | 'rename' | 'remove' | 'syncDirectory';
 
 /**
  * An injected error. A failed `sync` drops the bytes that it was to save: a later sync succeeds, and they are still

@@ -34,9 +34,9 @@ export async function shrink(failed: Outcome, run: (plan: Plan) => Promise<Outco
   if (best.struck.length > 0) await stillFails([]);
   // Most failures need one fault, and it is usually among the last.
   await tryAlone(best.struck.slice(-3).reverse());
-  for (let size = Math.ceil(best.struck.length / 2); size > 0 && best.struck.length > 1; ) {
+  for (let size = Math.ceil(best.struck.length / 2); size > 0 && best.struck.length > 1;) {
     const count = best.struck.length;
-    for (let at = 0; at < best.struck.length && best.struck.length > 1; ) {
+    for (let at = 0; at < best.struck.length && best.struck.length > 1;) {
       if (!(await stillFails(best.struck.toSpliced(at, size)))) at += size;
     }
     // A removal can make an earlier one possible.

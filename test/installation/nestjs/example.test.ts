@@ -184,8 +184,8 @@ describe.for(inject('nestProjects'))('Nest $major', (project) => {
     expect(server.sessions).toEqual([]);
   });
 
-  it('tests a nightly tick and a delayed job in jest, in less than five seconds', async (context) => {
-    const { tests } = await runJest(project, 'nightly.spec', context);
+  it('tests a nightly tick and a delayed job in jest, in less than five seconds', async () => {
+    const { tests } = await runJest(project, 'nightly.spec');
     expect(tests).toMatchObject([{ status: 'passed' }]);
     expect(tests[0].duration).toBeLessThan(5_000);
   });
@@ -195,8 +195,8 @@ describe.for(inject('nestProjects'))('Nest $major', (project) => {
     expect(await run(process.execPath, ['simulation.js'], { cwd: asModules })).toBe('passed\n');
   });
 
-  it('runs in simulate, in jest', async (context) => {
-    const { tests } = await runJest(project, 'faults.spec', context);
+  it('runs in simulate, in jest', async () => {
+    const { tests } = await runJest(project, 'faults.spec');
     expect(tests).toMatchObject([{ status: 'passed' }]);
   });
 });

@@ -16,10 +16,10 @@ it('only the entry point for Nest loads it', async () => {
 describe.for(inject('nestProjects'))('Nest $major', (project) => {
   const { cwd } = project;
 
-  it('compiles and passes the tests of the module', async (context) => {
+  it('compiles and passes the tests of the module', async () => {
     await cp(join(import.meta.dirname, 'module.spec.ts'), join(cwd, 'test/module.spec.ts'));
     await run('npx', ['tsc', '--noEmit'], { cwd });
-    const { tests, output } = await runJest(project, 'module.spec', context);
+    const { tests, output } = await runJest(project, 'module.spec');
     expect(tests.length).toBeGreaterThan(30);
     expect(tests.filter(({ status }) => status !== 'passed')).toEqual([]);
     expect(output).not.toMatch(/did not exit|open handle/);

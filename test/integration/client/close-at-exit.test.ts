@@ -139,14 +139,8 @@ it.each([
   expect(await run({ setUp, end })).toEqual({ code: 0, stdout: 'lock\n', stderr: '', sessions: 0 });
 });
 
-const knows = (flag: string) => process.allowedNodeEnvironmentFlags.has(flag);
 /** Without a thread there is no new connection. */
-const NO_THREAD = [
-  knows('--permission') ? '--permission' : '--experimental-permission',
-  ...['--allow-net'].filter(knows),
-  '--allow-fs-read=*',
-  '--no-warnings',
-];
+const NO_THREAD = ['--permission', '--allow-net', '--allow-fs-read=*', '--no-warnings'];
 
 const authority = new CertificateAuthority();
 const secure = { tls: authority.issue({ subject: 'CN=zk', hosts: ['127.0.0.1', 'localhost'] }) };

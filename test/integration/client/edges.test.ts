@@ -1,7 +1,7 @@
 /** Edges of a CuratorFramework that Curator's own tests look at, on a real server in this process. */
 // @module-tag long
 import { gunzipSync, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import {
   ClientClosedError,

@@ -61,7 +61,7 @@ export class Terminal implements AsyncDisposable {
 
   /** Waits for a text. Returns all up to its end, without what moves the cursor. @throws Error with what came instead */
   async sees(text: string): Promise<string> {
-    for (const until = Date.now() + PATIENCE_MS; ; ) {
+    for (const until = Date.now() + PATIENCE_MS; ;) {
       const seen = this.#text.replace(ESCAPES, '').replaceAll('\r', '');
       const at = seen.indexOf(text);
       if (at !== -1) {

@@ -1,4 +1,3 @@
-import { Socket } from 'node:net';
 import { getHeapSpaceStatistics, type HeapSpaceInfo, setFlagsFromString } from 'node:v8';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { tuneV8 } from '../../../server/src/node/zkserver/v8-tuning.ts';
@@ -7,7 +6,6 @@ import { tuneV8 } from '../../../server/src/node/zkserver/v8-tuning.ts';
 process.execArgv.splice(0);
 
 const observers = vi.hoisted((): (() => void)[] => []);
-vi.mock('node:net', () => ({ Socket: vi.fn() }));
 vi.mock('node:v8', () => ({ getHeapSpaceStatistics: vi.fn(), setFlagsFromString: vi.fn() }));
 vi.mock('node:perf_hooks', () => ({
   PerformanceObserver: class {
@@ -56,7 +54,7 @@ test('only an old generation below 32 MB may grow fivefold between collections',
 test("an operator's own inlining flag leaves all inlining limits alone", () => {
   process.execArgv.push('--no-turbo-inlining');
   onTestFinished(() => void process.execArgv.pop());
-  tuneV8({ node: '22.0.0' });
+  tuneV8({ node: '26.0.0' });
   expect(setFlagsFromString).not.toHaveBeenCalled();
 });
 
@@ -69,13 +67,11 @@ test("an operator's own limit takes precedence", () => {
 const INLINING = ['--max-inlined-bytecode-size-cumulative=1500'];
 
 test.each([
-  [{ node: '20.20.0' }, ['--interrupt-budget=15000', ...INLINING], 32, 1],
-  [{ node: '22.0.0' }, INLINING, 0, 1],
-  [{ node: '20.20.0', bun: '1' }, [], 0, 0],
-  [{ node: '20.20.0', deno: '2' }, [], 0, 0],
-])('%o gets only the adjustments that it has a use for', (versions, flags, shapes, observed) => {
+  [{ node: '26.0.0' }, INLINING, 1],
+  [{ node: '26.0.0', bun: '1' }, [], 0],
+  [{ node: '26.0.0', deno: '2' }, [], 0],
+])('%o gets only the adjustments that it has a use for', (versions, flags, observed) => {
   tuneV8(versions);
   expect(vi.mocked(setFlagsFromString).mock.calls.flat()).toEqual(flags);
-  expect(new Set(vi.mocked(Socket).mock.calls.flatMap(([options]) => Object.keys(options))).size).toBe(shapes);
   expect(observers).toHaveLength(observed);
 });

@@ -247,7 +247,7 @@ describe('an action on jobs', () => {
     await expect.poll(async () => (await caller.poll())?.isConnected).toBe(true);
     for (const body of ACTIONS) await caller.call('write', body);
     const expected = (await owner.getACL(PATH)).acl;
-    for (const paths = [PATH]; paths.length > 0; ) {
+    for (const paths = [PATH]; paths.length > 0;) {
       const path = paths.pop() ?? '';
       expect((await owner.getACL(path)).acl, path).toEqual(expected);
       for (const name of await owner.getChildren(path)) paths.push(`${path}/${name}`);

@@ -85,7 +85,7 @@ export class Pod {
 
   async #followReadiness(): Promise<void> {
     const { periodSeconds, failureThreshold } = this.#probe('readinessProbe');
-    for (let failures = 0; !this.#deleted.signal.aborted; ) {
+    for (let failures = 0; !this.#deleted.signal.aborted;) {
       failures = (await this.passes('readinessProbe')) ? 0 : failures + 1;
       this.isReady = failures === 0 || (this.isReady && failures < failureThreshold);
       // A pod that isn't ready is asked more often, which only saves the test's time.

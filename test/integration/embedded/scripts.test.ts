@@ -116,7 +116,7 @@ it.each([
     expect(await run(['try.mjs', word])).toBe('taken');
     // The first host has missed the session by now. A later one must not begin to count again.
     const dueAt = machineMs() + SESSION_MS;
-    for (let answer = 'taken'; answer === 'taken'; ) {
+    for (let answer = 'taken'; answer === 'taken';) {
       const startedAt = machineMs();
       answer = await run(['try.mjs', word]);
       if (startedAt > dueAt) expect(answer).toBe('free');

@@ -138,7 +138,7 @@ describe('a session', () => {
   it('lives on by pings alone', { tags: ['measures'] }, async () => {
     const { connection } = await withSession({ timeoutMs: 300 });
     await create(connection, '/e', { flags: CreateMode.EPHEMERAL });
-    for (const until = performance.now() + 900; performance.now() < until; ) {
+    for (const until = performance.now() + 900; performance.now() < until;) {
       await connection.ping();
       await new Promise((resolve) => setTimeout(resolve, 50));
     }

@@ -83,7 +83,7 @@ export class Client {
     this.#socket = socket;
     this.#setting = setting;
     socket.setNoDelay(true);
-    socket.on('data', (bytes) => this.#onBytes(bytes));
+    socket.on('data', (bytes: Buffer) => this.#onBytes(bytes));
     // A reset is an end like any other.
     socket.on('error', () => undefined);
     socket.on('close', () => {

@@ -87,7 +87,7 @@ export class RecordingProxy {
   #pass(from: Socket, to: Socket, record: (bytes: Buffer) => void): void {
     this.#sockets.add(from);
     from.setNoDelay(true);
-    from.on('data', (bytes) => {
+    from.on('data', (bytes: Buffer) => {
       this.#lastFrameAt = Date.now();
       record(bytes);
       to.write(bytes);

@@ -2,7 +2,7 @@
  * R-CACHE in virtual time: whatever happens to the tree, the connection and the session, a cache shows the tree in the end, and gets
  * there by possible steps. The client and the recipes are the real ones; the server is in memory and fails as it is told.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CuratorFramework, parentOf, RetryNTimes } from 'zookeeper-client-ts';
 import { NO_SESSION } from 'zookeeper-client-ts/internal';

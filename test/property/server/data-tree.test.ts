@@ -3,7 +3,7 @@
  * transaction; and a snapshot that was written in slices while transactions went on, with the log from its zxid replayed over
  * it, is the database in the end.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { joinPath, type Txn } from 'zookeeper-protocol-ts';
 import { type Change, Database } from '../../../server/src/database.ts';

@@ -3,7 +3,7 @@
  * them: a value, or their one error; never another error, never a loop.
  */
 // @module-tag seeds
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   acl,

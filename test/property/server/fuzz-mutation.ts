@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** How often each fuzz test runs: FUZZ_RUNS, or a number that fits into the gate. */
 export const FUZZ_RUNS = Number(process.env.FUZZ_RUNS ?? 1000);

@@ -4,7 +4,7 @@
  * when the client has gone nothing of it is kept.
  */
 // @module-tag seeds
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CreateMode, ErrorCode, OPEN_ACL, OpCode, operations } from 'zookeeper-protocol-ts';
 import { type MemoryClient, MemoryMachine } from '../../support/server/memory-machine.ts';

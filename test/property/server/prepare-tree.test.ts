@@ -1,5 +1,5 @@
 /** A testing server gets back a former tree, however many writes are under way just then. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   CreateMode,

@@ -3,7 +3,7 @@
  * far applying them lags behind.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   CreateMode,

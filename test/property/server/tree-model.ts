@@ -3,7 +3,7 @@
  * leader: it makes a transaction of every operation, or an error if the operation would be refused. Everybody has all
  * permissions. And the requests to drive it with.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type Acl,
   ErrorCode,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { JuteWriter, NO_SESSION, OpCode, toXid, toZxid, txn, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import { type Replayed, repairLogs, replayLogs } from '../../../server/src/storage/log-replay.ts';

@@ -28,8 +28,7 @@ import { ClientWorld, FORGOTTEN_MS, QUIET_MS, TOLD_WITHIN_MS } from '../../suppo
 import { type Direction, FAULT_KINDS, type MessageFault } from '../../support/simulator/message-faults.ts';
 
 type Outcome<T> =
-  | { readonly kind: 'resolved'; readonly value: T }
-  | { readonly kind: 'refused' | 'unknown'; readonly error: unknown };
+  { readonly kind: 'resolved'; readonly value: T } | { readonly kind: 'refused' | 'unknown'; readonly error: unknown };
 
 /** How often something was met, by its name. */
 type Marks = Map<string, number>;

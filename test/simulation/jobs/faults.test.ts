@@ -166,7 +166,7 @@ async function runJobs(life: Life): Promise<Marks> {
   await run.play(async (actor) => {
     // Nothing may depend on a client's wall clock.
     actor.process.clock.jumpWallClock(actor.between([-3_600_000, 0]));
-    for (let isReady = false; !isReady; )
+    for (let isReady = false; !isReady;)
       isReady = await actor.client.ensurePath(LOG).then(
         () => true,
         () => false,

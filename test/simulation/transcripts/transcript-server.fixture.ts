@@ -48,8 +48,7 @@ export interface DiskContents {
 
 /** What a leader has to do for a learner that lacks more than is at hand. */
 type Feed =
-  | Extract<Output, { readonly kind: 'searchLog' | 'sendLog' }>
-  | { readonly kind: 'sent'; readonly link: LinkId };
+  Extract<Output, { readonly kind: 'searchLog' | 'sendLog' }> | { readonly kind: 'sent'; readonly link: LinkId };
 
 /** Log and database are about to become others. */
 type Change =

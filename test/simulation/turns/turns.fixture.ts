@@ -154,7 +154,7 @@ export const places: Record<string, Place> = {
     async writer(client) {
       const value = new DistributedAtomicValue(client, PATH, { serializer: json<number>() });
       return async () => {
-        for (let { preValue = 0 } = await value.get(); ; ) {
+        for (let { preValue = 0 } = await value.get(); ;) {
           const result = await value.compareAndSet(preValue, preValue + 1);
           if (result.succeeded) return;
           preValue = result.preValue ?? 0;

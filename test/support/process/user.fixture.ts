@@ -68,7 +68,7 @@ const result = [leadership.token > 0n, held.token > 0n, refused === undefined, e
 `;
 export const RIGHT = 'true,true,true,true';
 
-/** The same program for Node 20 and 22, which lack `await using`. */
+/** The same program for tools that can't parse `await using`. */
 export function withClose(code: string): string {
   const names = [...code.matchAll(/^await using (\w+)/gm)].map(([, name]) => name);
   const closing = names.reverse().map((name) => `await ${name}.close();\n`);

@@ -44,7 +44,7 @@ function toChanges(part: TxnBody): LoggedWrite['changes'] {
 
 /** A file ends at its padding, or at the entry that a kill has cut short. */
 function* entriesOf(file: Buffer): Generator<Buffer> {
-  for (let at = FILE_HEADER_BYTES; at + ENTRY_HEAD_BYTES < file.length; ) {
+  for (let at = FILE_HEADER_BYTES; at + ENTRY_HEAD_BYTES < file.length;) {
     const start = at + ENTRY_HEAD_BYTES;
     const end = start + file.readInt32BE(start - 4);
     if (file[end] !== ENTRY_END) return;

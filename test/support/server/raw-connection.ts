@@ -61,7 +61,7 @@ export class RawConnection {
   private constructor(socket: Socket, { framed }: { framed: boolean }) {
     this.#socket = socket;
     socket.setNoDelay(true);
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       if (framed) this.#onBytes(bytes);
       else this.text += bytes.toString();
     });

@@ -40,7 +40,7 @@ export class QuorumWire {
       if (buffer.subarray(-SIGNATURE.length).equals(SIGNATURE)) this.#snapshots.delete(stream);
       return;
     }
-    for (let at = 0; at < buffer.length; ) {
+    for (let at = 0; at < buffer.length;) {
       const name = NAMES.get(buffer.readInt32BE(at));
       if (name === undefined) throw new Error(`${from} writes what is no quorum packet to ${to}`);
       yield { from, to, name, zxid: toZxid(buffer.readBigInt64BE(at + 4)) };

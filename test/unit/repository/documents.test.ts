@@ -65,10 +65,8 @@ it('the example for tracing in docs/reference/telemetry.md prints a line for eac
   }
 });
 
-it('the README names the versions of Node that can build the package', async () => {
-  // The bundler needs the newest Node of all build tools.
-  const [, old, recent] =
-    /^\^(\S+)\.0 \|\| >=(\S+)\.0$/.exec(JSON.parse(await read('node_modules/rolldown/package.json')).engines.node) ??
-    [];
-  expect((await read('README.md')).replaceAll('\n', ' ')).toContain(`Node ${old}+ or ${recent}+`);
+it('the README, the tutorial and the check at the start name the Node that `engines` requires', async () => {
+  const major = JSON.parse(await read('package.json')).engines.node.replace('>=', '');
+  for (const path of ['README.md', 'docs/start/tutorial.md', 'package/install.js', 'package/src/node-version.ts'])
+    expect((await read(path)).replaceAll('\n', ' '), path).toContain(`Node ${major} or later`);
 });

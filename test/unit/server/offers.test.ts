@@ -102,7 +102,7 @@ it.for([256, 1])(
     const filled = weigh();
     let [pauseMs, allMs] = [0, 0];
     wish();
-    for (let isBusy = true; isBusy; ) {
+    for (let isBusy = true; isBusy;) {
       const from = performance.now();
       isBusy = machine.step();
       allMs += performance.now() - from;

@@ -115,7 +115,7 @@ async function listHead(
   };
   const precedes = (a: string, b: string): boolean => (order === 'newest' ? a > b : a < b);
   const first: { readonly name: string; readonly key: string }[] = [];
-  for (const rest = [...folders]; rest.length > 0; ) {
+  for (const rest = [...folders]; rest.length > 0;) {
     const last = first[room - 1];
     for (const name of await listAll(reader, rest.splice(0, firstToList(rest, BATCH_NAMES).length))) {
       const key = keyOf(name, order);

@@ -59,7 +59,7 @@ export async function readSchedules<T>(
     return [{ name, timing, data, options, jobId: stored.job, tick: new Date(stored.tick) }];
   };
   const schedules: ScheduleInfo<T>[] = [];
-  for (let from = offset; from < names.length && schedules.length < limit; ) {
+  for (let from = offset; from < names.length && schedules.length < limit;) {
     const some = names.slice(from, from + Math.min(READS_MAX, limit - schedules.length));
     from += some.length;
     for (const schedule of (await Promise.all(some.map(read))).flat()) schedules.push(schedule);

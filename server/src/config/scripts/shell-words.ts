@@ -120,7 +120,7 @@ class Scanner {
   /** The text up to the matching `close`, as it was written. */
   #enclosed(open: string, close: string): string {
     const start = this.#at;
-    for (let depth = 1; this.#at < this.#text.length; ) {
+    for (let depth = 1; this.#at < this.#text.length;) {
       if (open !== close && this.#take(/\\[\s\S]|'[^']*'/y)) continue;
       const sign = this.#text[this.#at++];
       if (sign === close) depth--;

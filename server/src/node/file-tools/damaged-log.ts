@@ -35,7 +35,7 @@ export type LogPart = (TxnLogEntry & { readonly kind?: undefined }) | Damage;
  */
 export function* readDamagedLog(file: ReadableFile, name: string, from = 0): Generator<LogPart, TxnLogEnd> {
   let last: Zxid | undefined;
-  for (let offset = from; ; ) {
+  for (let offset = from; ;) {
     const entries = readTxnLog(file, name, { from: offset });
     try {
       for (let next = entries.next(); ; next = entries.next()) {

@@ -129,7 +129,7 @@ class LogCopy implements Disposable {
   }
 
   #write(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       at += writeSync(this.#descriptor, bytes, at, bytes.length - at, this.#bytes + at);
     }
     this.#bytes += bytes.length;

@@ -82,7 +82,7 @@ export async function compareSizes(
     output.print('All layers compared.');
     return;
   }
-  for (let depth = 0; depth < depths; ) {
+  for (let depth = 0; depth < depths;) {
     output.print(`Current depth is ${depth}`);
     const wanted = await output.ask?.(INSTRUCTIONS);
     if (wanted === undefined) return;

@@ -5,10 +5,9 @@
  * The record is written first, with the old hash of each file and the new. So an interrupted run can be repeated.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { decodeText, isMisread, NOT_UTF8, toError } from 'zookeeper-protocol-ts/internal';
-import { writeSyncedFile } from '../file-tools/synced-file.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { type Authorities, Authority } from './authority.ts';
 import { foldersOf, HOW_TO_REPLACE, OPERATOR, type Plan } from './plan.ts';
@@ -84,7 +83,7 @@ const hashOf = (content: string | Buffer): string => createHash('sha256').update
 
 function create(file: string, text: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  writeSyncedFile(file, text, { flag: 'wx', mode: 0o600 });
+  writeFileSync(file, text, { flag: 'wx', mode: 0o600, flush: true });
 }
 
 /** A program may be reading the file. */

@@ -1,11 +1,10 @@
-import { existsSync, readFileSync, renameSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { decodeText, isMisread, NOT_UTF8, toError } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../../config/config.ts';
 import type { IdSources } from '../../config/own-id.ts';
 import { DATA_FILE_MODE } from '../file-modes.ts';
-import { writeSyncedFile } from '../file-tools/synced-file.ts';
 
 export const myidFileIn = (dataDir: string): string => join(dataDir, 'myid');
 
@@ -46,7 +45,7 @@ export function keepMyid(dataDir: string, id: number): string | undefined {
   if (existsSync(file)) return undefined;
   try {
     // An empty file, left by a power loss, would stop the next start.
-    writeSyncedFile(`${file}.tmp`, `${id}\n`, { flag: 'w', mode: DATA_FILE_MODE });
+    writeFileSync(`${file}.tmp`, `${id}\n`, { mode: DATA_FILE_MODE, flush: true });
     renameSync(`${file}.tmp`, file);
     return undefined;
   } catch (error) {

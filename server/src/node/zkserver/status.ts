@@ -147,7 +147,7 @@ async function ask(socket: Socket, patienceMs: Millis): Promise<Answer & { reado
     socket.destroy();
   });
   const chunks: Buffer[] = [];
-  socket.on('data', (bytes) => chunks.push(bytes));
+  socket.on('data', (bytes: Buffer) => chunks.push(bytes));
   // After a connection error, return the bytes received so far.
   socket.on('error', () => undefined);
   const closed = new Promise((resolve) => socket.once('close', resolve));

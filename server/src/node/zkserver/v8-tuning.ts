@@ -1,4 +1,3 @@
-import { Socket } from 'node:net';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
@@ -14,11 +13,6 @@ export function tuneV8(
   limitBytes = Number.POSITIVE_INFINITY,
 ): void {
   if ('bun' in versions || 'deno' in versions) return;
-  if (versions.node.startsWith('20.')) {
-    // Code that runs once a turn would stay unoptimized for many thousands of writes. Later versions lack this flag.
-    flag('interrupt-budget', /interrupt.budget/)(15_000);
-    shareSocketShapes();
-  }
   // A write passes through a hundred small functions, so V8's limit of 920 bytes costs up to a tenth of the peak rate.
   // A much higher limit doubles the compiler's work, which slows the first requests of a fresh server.
   flag('max-inlined-bytecode-size-cumulative', /inlin/)(1_500);
@@ -45,13 +39,4 @@ function flag(name: string, overriddenBy: RegExp): (value: number) => void {
     current = value;
     setFlagsFromString(`--${name}=${value}`);
   };
-}
-
-/**
- * Node's `Socket` copies its options with a spread, and then adds properties. While that spread has seen few shapes,
- * Node 20 creates new hidden classes for each copy: 1 KB of garbage in the old generation per connection. After many
- * shapes it takes the generic path, which shares them. These sockets are never opened.
- */
-function shareSocketShapes(): void {
-  for (let i = 0; i < 32; i++) new Socket({ [`shape${i}`]: true });
 }

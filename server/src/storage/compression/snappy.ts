@@ -39,7 +39,7 @@ export function decompressSnappy(stream: Uint8Array): Uint8Array {
   if (!isSnappy || bytes.length < SNAPPY_HEADER.length) throw new SnappyError('the snappy header is invalid');
   const blocks: Block[] = [];
   let length = 0;
-  for (let at = SNAPPY_HEADER.length; at < bytes.length; ) {
+  for (let at = SNAPPY_HEADER.length; at < bytes.length;) {
     if (at + LENGTH_BYTES > bytes.length) throw new SnappyError('the stream ends in the length of a chunk');
     const start = at + LENGTH_BYTES;
     const end = start + bytes.readInt32BE(at);
@@ -150,7 +150,7 @@ function compressFragment(
 ): number {
   let to = outStart;
   let literal = start;
-  for (let at = start; at + MATCH_BYTES <= end; ) {
+  for (let at = start; at + MATCH_BYTES <= end;) {
     const word = from.readInt32LE(at);
     const hash = Math.imul(word, 0x1e35_a7bd) >>> (32 - HASH_BITS);
     const candidate = heads[hash] ?? -1;

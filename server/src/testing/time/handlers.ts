@@ -33,7 +33,6 @@ export class Handlers {
   calls = 0;
   readonly #running = new Set<Running>();
   readonly #scopes = new AsyncLocalStorage<Running>();
-  #scopeCount = 0;
   readonly #onChange: () => void;
 
   /** @param onChange a handler has begun or ended */
@@ -48,11 +47,8 @@ export class Handlers {
 
   run<T>(handler: TimedHandler, call: (end: () => void) => T): T {
     const running = this.#begin(handler, true);
-    this.#scopeCount++;
     return this.#scopes.run(running, call, () => {
       this.#running.delete(running);
-      // Before Node 24, the storage makes every promise of the process slower.
-      if (--this.#scopeCount === 0) this.#scopes.disable();
       this.#onChange();
     });
   }

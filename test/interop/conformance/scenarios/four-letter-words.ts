@@ -8,7 +8,7 @@ import { create } from './znodes.ts';
 async function ask(port: number, bytes: Uint8Array): Promise<string> {
   const socket = connect({ host: '127.0.0.1', port });
   const chunks: Buffer[] = [];
-  socket.on('data', (chunk) => chunks.push(chunk));
+  socket.on('data', (chunk: Buffer) => chunks.push(chunk));
   // A reset is an end like any other.
   socket.on('error', () => undefined);
   socket.write(bytes);

@@ -84,7 +84,7 @@ const randomScenario = (seed: number): Scenario => ({
   run: async (stage) => {
     const roll = dice(seed);
     const clients = [await stage.connect(), await stage.connect()] as const;
-    for (let done = 0; done < OPERATIONS; ) {
+    for (let done = 0; done < OPERATIONS;) {
       const client = clients[roll(2) === 0 ? 0 : 1];
       // Now and then several in one go.
       const burst = roll(4) === 0 ? 1 + roll(10) : 1;

@@ -107,11 +107,14 @@ match(await register.metrics(), /^zookeeper_client_disconnected 0$/m);`)}`,
   './opentelemetry': {
     imports: {
       'curator-ts/opentelemetry': 'collectSpans',
-      '@opentelemetry/sdk-trace-node': 'InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor',
+      '@opentelemetry/api': 'context, trace',
+      '@opentelemetry/context-async-hooks': 'AsyncLocalStorageContextManager',
+      '@opentelemetry/sdk-trace': 'InMemorySpanExporter, SimpleSpanProcessor, TracerProvider',
     },
     code: `
 const exporter = new InMemorySpanExporter();
-new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));
 collectSpans();
 ${withClient(`await client.create('/a');`)}
 match(exporter.getFinishedSpans().map(({ name }) => name).join(), /create/);`,

@@ -1,4 +1,4 @@
-/** Every command and entry point of `package.json`, on the oldest Node 20 that we can get. */
+/** Every command and entry point of `package.json`, as installed from the tarball. */
 import { readdir } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { beforeAll, describe, expect, inject, it, type TestContext } from 'vitest';
@@ -6,27 +6,27 @@ import { manifestOf } from '../../package/manifests.js';
 import { freePorts } from '../support/process/free-ports.fixture.ts';
 import { type Program, startProgram } from '../support/process/program.fixture.ts';
 import { IMPORTS, inFunction, JOB, PRINT, RIGHT, root, run, write } from '../support/process/user.fixture.ts';
-import { nodeFolder } from './nodes.fixture.ts';
-import { OLDEST_NODE } from './nodes.setup.ts';
-import { COMMON_IMPORTS, ENTRY_PROGRAMS } from './oldest-node.fixture.ts';
+import { COMMON_IMPORTS, ENTRY_PROGRAMS } from './entry-points.fixture.ts';
 
 const { bin, exports, devDependencies } = manifestOf('.');
 // A project of its own, because the shared folder must have no Prometheus package. The other tools come from there.
-const project = join(inject('folder'), 'oldest-node');
+const project = join(inject('folder'), 'entry-points');
 
 beforeAll(async () => {
-  // prom-client depends on OpenTelemetry's API. A second copy of that, in the shared folder, would get no spans.
-  const peers = ['prom-client', '@opentelemetry/api', '@opentelemetry/sdk-trace-node'];
+  // The other tests use version 2 of OpenTelemetry's SDK.
   const dependencies = {
     'curator-ts': `file:${inject('tarball')}`,
-    ...Object.fromEntries(peers.map((name) => [name, devDependencies[name]])),
+    'prom-client': devDependencies['prom-client'],
+    '@opentelemetry/api': '1',
+    '@opentelemetry/context-async-hooks': '3',
+    '@opentelemetry/sdk-trace': '3',
   };
   await run('npm', ['install', '--no-audit', '--no-fund'], {
     cwd: await write(project, { 'package.json': { dependencies } }),
   });
 });
 
-/** A shell whose `node` is the oldest, in a folder with the zoo.cfg of a server. */
+/** A shell in a folder with the zoo.cfg of a server. */
 interface Terminal {
   readonly cwd: string;
   readonly connectString: string;
@@ -40,7 +40,7 @@ async function openTerminal(test: TestContext): Promise<Terminal> {
   const [port, adminPort] = await freePorts(2);
   const connectString = `127.0.0.1:${port}`;
   const env = {
-    PATH: [nodeFolder(OLDEST_NODE, test), ...bins, process.env.PATH].join(delimiter),
+    PATH: [...bins, process.env.PATH].join(delimiter),
     CONNECT: connectString,
   };
   const cwd = await write(join(project, test.task.id), {
@@ -55,7 +55,6 @@ DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4=
     'backup.login': 'super:secret',
   });
   const type = (command: string) => run('sh', ['-ec', command], { cwd, env });
-  expect(await type('node --version')).toContain(`v${OLDEST_NODE}.`);
   return { cwd, connectString, type, start: (command) => startProgram('sh', ['-c', `exec ${command}`], { cwd, env }) };
 }
 
@@ -233,12 +232,6 @@ describe.for(Object.keys(exports).filter((path) => path !== './package.json'))('
     if (code.includes('CONNECT')) await serve(terminal);
     expect(await terminal.type(`node ${file}`)).toMatch(/^done$/m);
   });
-});
-
-it('`await using` works in tsx', async (test) => {
-  const { cwd, type } = await openTerminal(test);
-  await write(cwd, { 'main.mts': IMPORTS + JOB + PRINT });
-  expect(await type('tsx main.mts')).toContain(`${RIGHT}\n`);
 });
 
 it('`await using` works after tsc', async (test) => {
