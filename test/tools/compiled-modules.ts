@@ -43,6 +43,8 @@ export function compiledModules(aliases: Aliases): Plugin {
   return {
     name: 'compiled-modules',
     enforce: 'pre',
+    // A test file from Vitest's cache would import the sources as they were compiled at that time.
+    config: () => ({ test: { fsModuleCache: false } }),
     configureVitest({ vitest: { config } }) {
       followsChanges = Boolean(config.watch || config.changed || config.related || config.coverage.enabled);
     },
