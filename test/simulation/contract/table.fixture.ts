@@ -30,7 +30,6 @@ export const WITHOUT_ROW: Readonly<Record<string, string>> = {
   'InterProcessLock.tryAcquire': INTERFACE,
   'CuratorFramework.drain':
     'its time limit is a deadline, at which it resolves: `stopping/drain.test.ts` has its table',
-  'EventSource.emitAndWait': LOCAL,
   'GzipCompressionProvider.compress': LOCAL,
   'GzipCompressionProvider.decompress': LOCAL,
   jobEvents$: LOCAL,
