@@ -4,9 +4,8 @@
  */
 import { BACKSLASH_REMEDY, printable } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from './config.ts';
-import type { Setting } from './settings.ts';
+import { FOLDER_KEY, MOVE_THE_DATA, type Setting } from './settings.ts';
 
-const FOLDER_KEY = /^data(Log)?Dir$/;
 const FILE_KEY = /^dynamicConfigFile$|Store\.(location|keyLocation|passwordPath)$|^sasl\.gssProvider$/;
 
 /** @param resolve makes a path absolute */
@@ -17,7 +16,7 @@ export const backslashWarnings = (settings: readonly Setting[], resolve: (path: 
     if (!hasLoneBackslash || !(isFolder || FILE_KEY.test(key))) return [];
     const path = printable(resolve(setting.value));
     const used = isFolder ? `the folder ${path} is used` : `this means the file ${path}`;
-    const ofData = isFolder ? '. If it holds data, first stop the server and move the data' : '';
+    const ofData = isFolder ? `. ${MOVE_THE_DATA}` : '';
     return `${place}: ${key}: a single backslash is an escape, as in Apache ZooKeeper, so ${used}: ${BACKSLASH_REMEDY}${ofData}`;
   });
 

@@ -177,7 +177,7 @@ describe('quotes and trailing comments', () => {
   test.each(['/log  # the fast disk', '"/log"', "'/log'"])('stay in the value %s, and cause a warning', (value) => {
     expect(read(`dataLogDir=${value}`)).toMatchObject({
       config: { dataLogDir: value },
-      warnings: [expect.stringContaining('zoo.cfg:3: dataLogDir: quotes and a comment after # are part of the value')],
+      warnings: [expect.stringMatching(/^zoo.cfg:3: dataLogDir: quotes and a comment after # .* move the data/)],
     });
   });
 

@@ -121,6 +121,10 @@ export function apply(setting: Setting, draft: ConfigDraft, whyUnread: (setting:
   }
 }
 
+export const FOLDER_KEY = /^data(Log)?Dir$/;
+/** Follows the advice to change a folder's name. Without it, the next start would find no data. */
+export const MOVE_THE_DATA = 'If it holds data, first stop the server and move the data';
+
 /** Java keeps quotes and a trailing comment in the value, and data may be stored in such a folder. So this only warns. */
 export const remarksOnSyntax = (settings: readonly Setting[], earlier: readonly Remark[]): Remark[] =>
   settings
@@ -128,7 +132,9 @@ export const remarksOnSyntax = (settings: readonly Setting[], earlier: readonly 
     .filter(({ key }) => !earlier.some(({ setting }) => setting.key === key))
     .map((setting) => ({
       setting,
-      what: 'quotes and a comment after # are part of the value, as in Apache ZooKeeper: remove them',
+      what:
+        'quotes and a comment after # are part of the value, as in Apache ZooKeeper: remove them' +
+        (FOLDER_KEY.test(setting.key) ? `. The folder has them in its name. ${MOVE_THE_DATA}` : ''),
     }));
 
 const ENSEMBLE_FLAGS = new Set(['readonlymode.enabled', 'localSessionsEnabled', 'localSessionsUpgradingEnabled']);

@@ -86,3 +86,19 @@ it.each([
   });
   expect(folders).toEqual([join(folder, other), join(folder, name)]);
 });
+
+it.each([
+  ['Windows-1250', 'dataDir', '7573b3756769'],
+  ['Windows-1251', 'dataLogDir', 'e4e0ededfbe5'],
+  ['Windows-1252', 'dataDir', '639c7572'],
+  ['GBK', 'dataDir', 'cafdbedd'],
+])('the error for a zoo.cfg in %s offers the %s that keeps the stored data', async (_, key, hex) => {
+  const { folder, zooCfg } = await ServerProcess.alone('relativeToConfig=true');
+  const stored = Buffer.from(hex, 'hex').toString('latin1');
+  replaceLines(zooCfg, [`${key}=`]);
+  appendFileSync(zooCfg, `${stored}\r\n`, 'latin1');
+  const message = await zkserver('status', zooCfg);
+  expect(message).toContain('save the file as UTF-8');
+  replaceLines(zooCfg, offered(message, 'to use that data'));
+  expect(readFolders({ file: zooCfg, flags: {} })[key]).toBe(join(folder, stored));
+});

@@ -30,4 +30,14 @@ export function requireOneSpelling(text: string, file: string, pathOf: (value: s
   if (problems.length > 0) throw new ConfigError(problems.join('\n'));
 }
 
+/**
+ * For a zoo.cfg in a code page, such as Windows-1251. Once it is saved as UTF-8, nothing shows how its folders were spelled.
+ * @returns a line of advice for each folder whose name would change
+ */
+export const foldersToKeep = (bytes: Buffer): string[] =>
+  (bytes.toString('latin1').match(/^[ \t]*data(Log)?Dir\b.*[\x80-\xff].*/gm) ?? []).map((line) => {
+    const escaped = line.replace(/[\x80-\xff]/g, (character) => toPropertyValue(character)).trim();
+    return `If the server has stored data, its folder has the name as read in Latin-1.\n  to use that data:  ${escaped}`;
+  });
+
 const isUsed = (folder: string): boolean => ['version-2', 'myid'].some((name) => existsSync(join(folder, name)));

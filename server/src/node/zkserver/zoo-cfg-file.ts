@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { toServerId } from 'zookeeper-protocol-ts';
-import { decodeText, toError } from 'zookeeper-protocol-ts/internal';
+import { decodeText, NOT_UTF8, toError } from 'zookeeper-protocol-ts/internal';
 import { ConfigError, NO_CLIENT_PORT } from '../../config/config.ts';
 import {
   BY_DEFAULT,
@@ -10,6 +10,7 @@ import {
   settingVariablesIn,
   textOfSettings,
 } from '../../config/image-variables.ts';
+import { withWarnings } from '../../config/lone-backslashes.ts';
 import type { IdSources } from '../../config/own-id.ts';
 import type { HeapFlag } from '../../config/scripts/start-scripts.ts';
 import { badSetting, type Setting, settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
@@ -20,7 +21,7 @@ import { PidFile } from '../lock/pid-file.ts';
 import { loadGssProvider } from './gss-provider.ts';
 import { javaFlagsFor } from './java-flags.ts';
 import { idSourcesOf } from './myid-file.ts';
-import { requireOneSpelling } from './other-spelling.ts';
+import { foldersToKeep, requireOneSpelling } from './other-spelling.ts';
 
 /** Where the settings of a command come from. */
 export interface ConfigSource {
@@ -109,7 +110,7 @@ async function parse(
     gssProvider: given.skipsSasl
       ? undefined
       : await loadGssProvider([...settingsOfProperties(properties, places), ...settings]),
-    readDynamicConfig: read,
+    readDynamicConfig: (path: string) => decodeText(readBytes(path)),
   };
   const parsed = parseZooCfg(text, options, { propertyPlaces: places, settings, idSources, resolve });
   return { ...parsed, warnings: [...warnings, ...parsed.warnings], heapFlags };
@@ -119,8 +120,7 @@ const PATH_KEYS = /^data(Log)?Dir$|Store\.(location|keyLocation|passwordPath)$/;
 
 /** With `relativeToConfig=true`, the file's folder can be moved, and the commands work from any other folder. */
 function readSettings(file: string): Pick<Lines, 'text' | 'settings'> {
-  const text = read(file);
-  const all = settingsOfFile(text, file);
+  const { text, settings: all } = read(file);
   const flag = all.find(({ key }) => key === 'relativeToConfig');
   if (flag !== undefined && !/^(true|false)$/i.test(flag.value)) throw badSetting(flag, 'must be true or false');
   const pathOf = (value: string): string => (/^true$/i.test(flag?.value ?? '') ? resolve(dirname(file), value) : value);
@@ -131,9 +131,20 @@ function readSettings(file: string): Pick<Lines, 'text' | 'settings'> {
   return { text, settings };
 }
 
-function read(file: string): string {
+function read(file: string): Pick<Lines, 'text' | 'settings'> {
+  const bytes = readBytes(file);
+  const text = decodeText(bytes);
   try {
-    return decodeText(readFileSync(file));
+    return { text, settings: settingsOfFile(text, file) };
+  } catch (error) {
+    if (!(error instanceof ConfigError && error.message.endsWith(NOT_UTF8))) throw error;
+    throw withWarnings(error, foldersToKeep(bytes));
+  }
+}
+
+function readBytes(file: string): Buffer {
+  try {
+    return readFileSync(file);
   } catch (cause) {
     throw new ConfigError(`${file}: ${toError(cause).message}`, { cause });
   }
