@@ -31,7 +31,6 @@ const made =
 const ROWS = {
   CuratorFramework: [(client) => client, 'lifecycle', (client) => client.close()],
   ZooKeeper: [(client) => client.zookeeper, 'session', (_, client) => client.close()],
-  EventSource: [() => new zk.EventSource(), 'any', (source) => source.emit('any')],
   CuratorCache: [made(recipes.CuratorCache), 'created', create],
   NodeCache: [made(recipes.NodeCache), 'nodeChanged', create],
   PathChildrenCache: [made(recipes.PathChildrenCache), 'childAdded', create],
