@@ -40,8 +40,8 @@ export interface SimulatedWorld {
    * Starts a process, and starts it again after each kill.
    *
    * Each process has its own `connect`, timers, `Date`, `performance.now`, random numbers, `console`, `process.env`,
-   * signals and `process.exit`. So libraries such as RxJS, pino and nanoid follow it too. All wall clocks agree, and
-   * start on 2026-01-01, UTC.
+   * signals and `process.exit`. So libraries such as RxJS and pino follow it too. All wall clocks agree, and start on
+   * 2026-01-01, UTC. The ids of nanoid follow the seed only up to its version 5.
    *
    * A process ends when it has nothing left to do, as in Node. It starts again after an exit code other than 0. It also
    * does if a fault was going on in its first second, and `main` rejects with an outage's error.

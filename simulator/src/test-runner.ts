@@ -17,8 +17,10 @@ export const vitestTimers = (): object => Object(hiddenGlobal('vitest:SAFE_TIMER
 
 /** Whether `expect.poll`, `vi.waitFor` or `vi.waitUntil` has made a call, and not vitest's loader. */
 export function isByPolling(frames: readonly string[]): boolean {
-  const chunks = frames.map((frame) => /[\\/]vitest[\\/]dist[\\/]chunks[\\/](\w+)/.exec(frame)?.[1]);
-  return /^(test|vi)$/.test(chunks.find((chunk) => chunk !== undefined) ?? '');
+  const ofVitest = frames.filter((frame) => /[\\/]vitest[\\/]dist[\\/]chunks[\\/]/.test(frame));
+  // Up to version 4, the file's name tells. Later, only the function's does: that of `expect.poll` is `promise`.
+  const caller = ofVitest.find((frame) => /^\s*at (?!delay )\S+ \(/.test(frame));
+  return /chunks[\\/](test|vi)\./.test(ofVitest[0] ?? '') || /\b(waitFor|waitUntil|promise) \(/.test(caller ?? '');
 }
 
 /** node:test has no limit by default. */

@@ -6,6 +6,8 @@ import { type Call, wrap, wrapEverywhere } from './wrap.ts';
 
 /** These libraries draw many bytes at once, and keep them for later ids. */
 const POOLING_LIBRARY = /[\\/](nanoid|uuid)[\\/]|\bfillPool\b/;
+/** nanoid 6 keeps its pool where we can't empty it. It gets real bytes, so that its refills don't shift a run's other draws. */
+const HIDDEN_POOL = /\bfillRandom \(.*[\\/]nanoid[\\/]/;
 const POOL_BYTES_MIN = 128;
 const pools = new Set<object>();
 
@@ -41,6 +43,7 @@ export function spendRandomPools(): void {
 }
 
 function fill({ args, real, frames }: Call): unknown {
+  if (currentGuest() !== undefined && HIDDEN_POOL.test(frames()[0] ?? '')) return real();
   const [target, ...range] = args;
   const isLarge = ArrayBuffer.isView(target) && target.byteLength >= POOL_BYTES_MIN;
   if (isLarge && (pools.has(target) || POOLING_LIBRARY.test(frames()[0] ?? ''))) {

@@ -10,6 +10,7 @@ import { scheduler, setTimeout as sleep, setInterval as ticks, setImmediate as y
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import { nanoid } from 'nanoid';
+import { nanoid as nanoid5 } from 'nanoid5';
 import { pino } from 'pino';
 import { firstValueFrom, timer } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -125,7 +126,8 @@ it.each(
     'randomBytes with a callback': async () => (await promisify(randomBytes)(8)).toString('hex'),
     randomFill: async () => (await promisify(crypto.randomFill)(Buffer.alloc(12), 2, 8)).toString('hex'),
     getRandomValues: () => globalThis.crypto.getRandomValues(new Uint32Array(2)).join(),
-    'nanoid 5': () => nanoid(),
+    'nanoid 5': () => nanoid5(),
+    'a number after ids of nanoid 6': () => nanoid() && Math.random(),
     'nanoid 3': () => nanoid3(),
   }),
 )('%s follows the seed', async (_name, draw) => {
