@@ -126,7 +126,9 @@ describe.for(['vitest', 'jest', 'node:test'] as const)('%s', (name) => {
   it('runs NestJS and Fastify', async () => {
     const cwd = await writeTests(`simulate-frameworks-${name.replace(':', '-')}`, runner, { frameworks: FRAMEWORKS });
     const limit = name === 'node:test' ? [] : ['--testTimeout=300000'];
-    const { passes, output } = await runTests([...runner.command, ...limit], cwd);
+    // Nest's adapter for Fastify requires an ES module, which jest can do only with this flag.
+    const node = name === 'jest' ? [process.execPath, '--experimental-vm-modules'] : [];
+    const { passes, output } = await runTests([...node, ...runner.command, ...limit], cwd);
     expect(passes, output).toBe(true);
     expect(output).toMatch(/\b7 passed|\bpass 7/);
   });

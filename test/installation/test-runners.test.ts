@@ -104,8 +104,10 @@ test('opens', async () => {
   it('when it is killed', async () => {
     const hanging = `${open}\n  console.log('hangs');\n  await new Promise(() => undefined);\n});`;
     const cwd = await writeTests(`killed-${name.replace(':', '-')}`, runner, { a: hanging, b: hanging });
+    // node:test keeps a worker alive while its test runs, even in a project without our package.
+    const limit = name === 'node:test' ? ['--test-timeout=10000'] : [];
     let isKilled = false;
-    const { passes } = await runTests(runner.command, cwd, (output, pid) => {
+    const { passes } = await runTests([...runner.command, ...limit], cwd, (output, pid) => {
       if (isKilled || !output.includes('hangs')) return;
       isKilled = true;
       // vitest 3 leaves its worker behind if it dies while the two exchange messages, even in a project without our package.

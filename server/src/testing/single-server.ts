@@ -52,8 +52,8 @@ type State =
  * Some defaults differ from a normal server's. Data is in memory unless a `dataDir` is given. A tick is 100 ms, and
  * session timeouts range from 200 ms to a minute. Connections are unlimited, and all four-letter words are enabled.
  *
- * A failed test may leave servers and clients open: they end with the run, also if the runner is killed. Only vitest 3
- * can leave a worker behind, if it is killed while that worker reports to it.
+ * A failed test may leave servers and clients open: they end with the run, also if the runner is killed. A killed runner
+ * may still leave a worker of its own: vitest 3 one that was reporting, and `node:test` one whose test hangs without a timeout.
  */
 export class TestingServer implements AsyncDisposable {
   readonly #config: ServerConfig;
