@@ -204,7 +204,8 @@ it('another server closes the session if its own is silent', async () => {
 describe('the session is left to expire, and the exit is as ever, if its connection is silent and', () => {
   const context = `(await import('node:tls')).createSecureContext(${tls})`;
   const once = "checkServerIdentity: () => globalThis.seen ? new Error('no') : void (globalThis.seen = true)";
-  const custom = `{ ports: { ...api.systemPorts(), transport: { connect: (...args) => api.systemPorts().transport.connect(...args) } } }`;
+  const ports = `(await import('${new URL('../client/dist/internal.js', library)}')).systemPorts()`;
+  const custom = `((ports) => ({ ports: { ...ports, transport: { connect: (...args) => ports.transport.connect(...args) } } }))(${ports})`;
 
   it.each([
     ['the program refuses the certificate', secure, `{ tls: { ...${tls}, ${once} } }`, []],

@@ -228,7 +228,7 @@ describe('zkserver start', () => {
     try {
       expect(await zkserver('start', file)).toEqual({
         code: 0,
-        output: `Using config: ${file}\nStarting zookeeper ... STARTED\n`,
+        output: expect.stringContaining(`Using config: ${file}\nStarting zookeeper ... STARTED\nThe console is at `),
       });
       expect(await readFile(join(folder, 'zookeeper.out'), 'utf8')).toContain('INFO  - serving on 127.0.0.1:');
       const pid = await readFile(pidFile, 'utf8');

@@ -1,6 +1,6 @@
 /** Does with the output of `helm template` what the controllers of Kubernetes would do. */
 import { execFileSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { IssuedCertificate } from 'zookeeper-protocol-ts/tls';
@@ -207,12 +207,7 @@ export class ChartDeployment implements Deployment {
   /** A new volume belongs to root, and the kubelet opens it to `fsGroup` at each mount. */
   #folderOf(volume: string, index: number): string {
     const { volumeClaimTemplates, template } = this.#set;
-    const ofPod = template.spec.volumes.find(({ name }: Rendered) => name === volume);
-    if (ofPod?.emptyDir !== undefined) {
-      const empty = mkdtempSync(join(this.#site.folder, `${volume}-`));
-      chmodSync(empty, 0o777);
-      return empty;
-    }
+    const ofPod = template.spec.volumes?.find(({ name }: Rendered) => name === volume);
     if (ofPod !== undefined) return join(this.#site.folder, volume);
     const claim = volumeClaimTemplates.find(({ metadata }: Rendered) => metadata.name === volume);
     only('a claim', claim.spec, 'accessModes resources storageClassName');
@@ -226,8 +221,8 @@ export class ChartDeployment implements Deployment {
   /** As the kubelet does: the files are links through `..data`, which moves to a new folder in one step. */
   #projectSecret(): void {
     const { volumes, securityContext } = this.#set.template.spec;
-    exactly('the number of volumes', volumes.length, 2);
-    const { name, secret } = only('a volume', volumes[1], 'name secret');
+    exactly('the number of volumes', volumes.length, 1);
+    const { name, secret } = only('a volume', volumes[0], 'name secret');
     exactly('the Secret', only('secret', secret, 'secretName defaultMode').secretName, 'zk-tls');
     const at = (...path: string[]) => join(this.#site.folder, name, ...path);
     const version = `..${++this.#secretVersion}`;
