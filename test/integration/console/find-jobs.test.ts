@@ -125,7 +125,7 @@ describe('a search for jobs', () => {
     /** Resolves to the id of the first group. */
     const search = async (text: string | undefined) => {
       await caller.call('search-jobs', { path: PATH, text });
-      await expect.poll(poll).toMatchObject({ jobSearch: { state: 'done' } });
+      await expect.poll(() => poll()).toMatchObject({ jobSearch: { state: 'done' } });
       return (await poll())?.jobSearch?.groups[0]?.id ?? '';
     };
     const write = (name: string, id: string | undefined) =>

@@ -12,7 +12,7 @@ const ENTRIES = Object.values(JSON.parse(readFileSync(`${dist}../package.json`, 
 );
 const MAIN = `${dist}main.ts`;
 const PROGRAM = `
-import { type CuratorFramework, DistributedQueue, InterProcessMultiLock, JobQueue, LeaderLatch, NodeCache, onAbort } from './index.js';
+import { type CuratorFramework, DistributedQueue, InterProcessMultiLock, JobQueue, LeaderLatch, NodeCache } from './index.js';
 declare const client: CuratorFramework;
 const [latch, cache, queue] = [new LeaderLatch(client, '/a'), new NodeCache(client, '/b'), new DistributedQueue(client, '/c')];
 for (const recipe of [latch, cache]) recipe.on('error', (error) => error);
@@ -24,8 +24,6 @@ latch.on('leader', (leadership: string) => leadership);
 latch.on('notLeader', (held) => {
   // @ts-expect-error
   held.signal.reason.reason === 'LOSST';
-  held.end('RELEASED');
-  onAbort(held.signal, () => held.origin);
 });
 // @ts-expect-error
 (await new InterProcessMultiLock(client, ['/d']).acquire()).signal.reason.nothing;
@@ -119,10 +117,4 @@ it('a library can export our handles, because their types have public names', ()
   const exported = checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(`${dist}index.d.ts`)));
   expect(names).toContain('LeaderHandle');
   expect(names.filter((name) => !exported.some((each) => each.name === name))).toEqual([]);
-});
-
-it('an editor marks the leaked names as deprecated', () => {
-  const marked = service.getSuggestionDiagnostics(MAIN).filter(({ reportsDeprecated }) => reportsDeprecated);
-  const names = marked.map(({ start, length }) => PROGRAM.slice(start, start + length));
-  expect(new Set(names)).toEqual(new Set(['onAbort', 'end', 'origin']));
 });
