@@ -59,8 +59,8 @@ describe.skipIf(lacksLinux())('the ring', () => {
 
     const sleepsOf = ({ pid }) =>
       Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
-    // V8 collects once more some seconds after a start.
-    await sleep(15_000);
+    // V8 collects a few more times in the first half minute after a start.
+    await sleep(45_000);
     const before = new Map([...without, ...ring].map((each) => [each, sleepsOf(each)]));
     await sleep(10_000);
     const medianOf = (group) =>
