@@ -6,7 +6,9 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { context, trace } from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
+import { TracerProvider } from '@opentelemetry/sdk-trace';
 import { pino } from 'pino';
 import { connect, pinoLogger } from 'zookeeper-client-ts';
 import { InterProcessMutex } from 'zookeeper-recipes-ts';
@@ -20,7 +22,8 @@ const LOCKS = Number(process.env.LOCKS ?? 3000);
 async function microsecondsPerLock(variant: string, connectString: string): Promise<number> {
   if (variant.includes('metrics')) collectMetrics();
   if (variant.includes('traces')) {
-    new NodeTracerProvider().register();
+    trace.setGlobalTracerProvider(new TracerProvider());
+    context.setGlobalContextManager(new AsyncLocalStorageContextManager());
     collectSpans();
   }
   const logger = variant.includes('logs')

@@ -2,7 +2,7 @@
  * A service with logs (pino), metrics (prom-client) and traces (OpenTelemetry). It takes part in an election, puts each
  * order into a queue, and books the orders under a lock. One trace follows an order from its HTTP request to the lock.
  *
- *     npm install pino prom-client @opentelemetry/api @opentelemetry/sdk-trace-node
+ *     npm install pino prom-client @opentelemetry/api @opentelemetry/context-async-hooks @opentelemetry/core @opentelemetry/sdk-trace
  *     PORT=8080 npx tsx node_modules/curator-ts/examples/monitored-service.ts
  *     curl -X POST localhost:8080/orders/17
  *     curl localhost:8080/metrics
@@ -10,7 +10,10 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import { hostname } from 'node:os';
-import { NodeTracerProvider, SimpleSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-node';
+import { context, propagation, trace } from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
+import { W3CTraceContextPropagator } from '@opentelemetry/core';
+import { SimpleSpanProcessor, type SpanExporter, TracerProvider } from '@opentelemetry/sdk-trace';
 import { connect, DistributedQueue, InterProcessMutex, LeaderLatch, pinoLogger, recommended, string } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 import { collectSpans, tracedSerializer } from 'curator-ts/opentelemetry';
@@ -34,8 +37,10 @@ const exporter: SpanExporter = {
   },
   shutdown: async () => undefined,
 };
-const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
-provider.register();
+const provider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] });
+trace.setGlobalTracerProvider(provider);
+context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+propagation.setGlobalPropagator(new W3CTraceContextPropagator());
 await using _tracing = { [Symbol.asyncDispose]: () => provider.shutdown() };
 
 collectSpans({ requireParentSpan: true });

@@ -13,7 +13,6 @@ const { bin, exports, devDependencies } = manifestOf('.');
 const project = join(inject('folder'), 'entry-points');
 
 beforeAll(async () => {
-  // The other tests use version 2 of OpenTelemetry's SDK.
   const dependencies = {
     'curator-ts': `file:${inject('tarball')}`,
     'prom-client': devDependencies['prom-client'],

@@ -10,7 +10,8 @@ import { InterProcessMutex } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { installExamples } from '../../support/process/installed-examples.fixture.ts';
 
-const installed = installExamples(['pino', 'prom-client', '@opentelemetry/api', '@opentelemetry/sdk-trace-node']);
+const telemetry = ['api', 'context-async-hooks', 'core', 'sdk-trace'].map((name) => `@opentelemetry/${name}`);
+const installed = installExamples(['pino', 'prom-client', ...telemetry]);
 
 it('logs with fields, serves metrics, traces an order through queue and lock, and stops cleanly', async () => {
   await using server = await TestingServer.start();

@@ -3,7 +3,7 @@ import { channel } from 'node:diagnostics_channel';
 import { readFileSync } from 'node:fs';
 import { SpanStatusCode } from '@opentelemetry/api';
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
-import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import * as conventions from '@opentelemetry/semantic-conventions';
 import { AggregatorRegistry, Registry } from 'prom-client';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -86,7 +86,7 @@ function useEverything(name: string): () => void {
 
 function withSpans(options = {}) {
   const exporter = new InMemorySpanExporter();
-  const tracerProvider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
+  const tracerProvider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] });
   onTestFinished(collectSpans({ ...options, tracerProvider }));
   return (name: string) => exporter.getFinishedSpans().filter((span) => span.name === name);
 }

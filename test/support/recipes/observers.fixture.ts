@@ -1,7 +1,8 @@
 /** All observers that we ship, with the real libraries. */
 import { context, trace } from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
-import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { TracerProvider } from '@opentelemetry/sdk-trace';
 import { Registry } from 'prom-client';
 import { collectMetrics, collectSpans } from 'zookeeper-recipes-ts/opentelemetry';
 import { collectMetrics as collectForPrometheus } from 'zookeeper-recipes-ts/prom-client';
@@ -10,9 +11,10 @@ import { collectMetrics as collectForPrometheus } from 'zookeeper-recipes-ts/pro
 export function observeAll() {
   const nothing = async () => undefined;
   const counter = { onStart: nothing, onEnd: () => void observers.spans++, forceFlush: nothing, shutdown: nothing };
-  const tracerProvider = new NodeTracerProvider({ spanProcessors: [counter] });
-  // For its context manager, without which no span is lent.
-  tracerProvider.register({ propagator: null });
+  const tracerProvider = new TracerProvider({ spanProcessors: [counter] });
+  trace.setGlobalTracerProvider(tracerProvider);
+  // Without a context manager, no span is lent.
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager());
   const meterProvider = new MeterProvider();
   const stops = [collectSpans(), collectMetrics({ meterProvider }), collectForPrometheus({ registry: new Registry() })];
   const observers = {
