@@ -19,6 +19,15 @@ import { freePort, startApacheZooKeeper, whyNoApacheZooKeeper } from '../../supp
 const ZKCLI = fileURLToPath(new URL('../../../dist/zkcli.js', import.meta.url));
 const SHELL_CLASS_PATH = '/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-nop.jar';
 
+/** What the help text lists beyond the original's. */
+const OUR_COMMANDS = [
+  'exit',
+  'help',
+  'jobs path [subcommand]',
+  'lock path [-n] [-w seconds] [-s] [-p] [-E code] [-- command args...]',
+  'schedule path [subcommand]',
+];
+
 const missing = whyNoApacheZooKeeper();
 if (missing !== undefined) console.warn(`skipped, zkcli beside the original's shell: ${missing}`);
 
@@ -200,10 +209,12 @@ const COMMANDS: readonly (string | readonly [command: string, Difference])[] = [
   [
     'bogus',
     {
-      why: "`help` and `exit` are there; the program's own line is ours; and the text is not said twice",
+      why: "our own commands are there; the program's own line is ours; and the text is not said twice",
       err: (original) => [
         'zkcli [-server host:port[,host:port...][/chroot]] [-timeout ms] [-r] [-waitforconnection] [--raw|--json] [cmd args]',
-        ...[...original.slice(1, -1), '\thelp', '\texit'].sort((one, other) => (one < other ? -1 : 1)),
+        ...[...original.slice(1, -1), ...OUR_COMMANDS.map((usage) => `\t${usage}`)].sort((one, other) =>
+          one < other ? -1 : 1,
+        ),
         'Command not found: bogus',
       ],
     },
