@@ -12,7 +12,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { hostname } from 'node:os';
 import { context, propagation, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
-import { W3CTraceContextPropagator } from '@opentelemetry/core';
+import { CompositePropagator, W3CBaggagePropagator, W3CTraceContextPropagator } from '@opentelemetry/core';
 import { SimpleSpanProcessor, type SpanExporter, TracerProvider } from '@opentelemetry/sdk-trace';
 import { connect, DistributedQueue, InterProcessMutex, LeaderLatch, pinoLogger, recommended, string } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
@@ -40,7 +40,8 @@ const exporter: SpanExporter = {
 const provider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] });
 trace.setGlobalTracerProvider(provider);
 context.setGlobalContextManager(new AsyncLocalStorageContextManager());
-propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+const propagators = [new W3CTraceContextPropagator(), new W3CBaggagePropagator()];
+propagation.setGlobalPropagator(new CompositePropagator({ propagators }));
 await using _tracing = { [Symbol.asyncDispose]: () => provider.shutdown() };
 
 collectSpans({ requireParentSpan: true });
