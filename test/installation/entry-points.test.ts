@@ -16,9 +16,6 @@ beforeAll(async () => {
   const dependencies = {
     'curator-ts': `file:${inject('tarball')}`,
     'prom-client': devDependencies['prom-client'],
-    '@opentelemetry/api': '1',
-    '@opentelemetry/context-async-hooks': '3',
-    '@opentelemetry/sdk-trace': '3',
   };
   await run('npm', ['install', '--no-audit', '--no-fund'], {
     cwd: await write(project, { 'package.json': { dependencies } }),
