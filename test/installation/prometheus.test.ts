@@ -136,11 +136,9 @@ describe('with both packages', () => {
   const cwd = projectWith([OLD, NEW]);
 
   describe.each(['main.mjs', 'main.cjs'])('%s', (file) => {
-    it("the metrics go to prom-client's global registry, with one warning that names the remedy", async () => {
+    it('the metrics go to both global registries, also after a stop and a new start', async () => {
       await writeProgram(cwd, [OLD, NEW], `collectMetrics()(); ${INTO_GLOBAL}`);
-      const output = await node(cwd, file);
-      expect(output).toMatch(/^true,false\n/);
-      expect(output.match(/ZooKeeperWarning.*/g)).toEqual([expect.stringContaining('collectMetrics({ registry')]);
+      expect(await node(cwd, file)).toBe('true,true\n');
     });
 
     it('a given registry gets metrics of its own package, without a warning', async () => {

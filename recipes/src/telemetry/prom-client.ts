@@ -3,7 +3,7 @@ import type { Registry } from 'prom-client';
 import { checkMethods, checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { BUCKETS_SECONDS, type Metric } from './metric-table.ts';
 import { type Instruments, type MetricsOptions, measure } from './metrics.ts';
-import { chooseLibrary } from './prometheus-library.ts';
+import { librariesFor } from './prometheus-library.ts';
 
 /** A `Registry` of either package. The published types import neither, because a program may lack it. */
 type PrometheusRegistry = {
@@ -28,7 +28,7 @@ type UnusedMember =
 type OfPackage = any;
 
 export interface PromClientOptions extends MetricsOptions {
-  /** Default: the global `register` of the installed package. If both are installed, prom-client's, with a warning. */
+  /** Default: the global `register` of each installed package. */
   readonly registry?: PrometheusRegistry | undefined;
 }
 
@@ -47,9 +47,10 @@ export function collectMetrics(options: PromClientOptions = {}): () => void {
   checkOptions('collectMetrics(options)', options, OPTIONS);
   if (options.registry !== undefined)
     checkMethods(options.registry, 'registry', ['registerMetric', 'removeSingleMetric']);
-  const { Counter, Gauge, Histogram, register } = chooseLibrary(options.registry, collectMetrics);
+  const libraries = librariesFor(options.registry);
+  const [{ Counter, Gauge, Histogram, register }] = libraries;
   // A registry of either package takes the metrics of both.
-  const registry = (options.registry ?? register) as Registry;
+  const registers = options.registry ? [options.registry as Registry] : libraries.map((each) => each.register);
   const names: string[] = [];
   const configure = (metric: Metric, suffix = metric.unit === 's' ? '_seconds' : '') => {
     const name = metric.name.replaceAll('.', '_') + suffix;
@@ -59,11 +60,11 @@ export function collectMetrics(options: PromClientOptions = {}): () => void {
       help: metric.help,
       labelNames: metric.labels,
       aggregator: metric.aggregation,
-      registers: [registry],
+      registers,
     };
   };
   const instruments: Instruments = {
-    destination: registry,
+    destination: options.registry ?? register,
     counter: (metric) => {
       const counter = new Counter(configure(metric, '_total'));
       return (labels, amount) => counter.inc(labels, amount);
@@ -84,6 +85,6 @@ export function collectMetrics(options: PromClientOptions = {}): () => void {
   const stop = measure(instruments, options);
   return () => {
     stop();
-    for (const name of names.splice(0)) registry.removeSingleMetric(name);
+    for (const name of names.splice(0)) for (const registry of registers) registry.removeSingleMetric(name);
   };
 }
