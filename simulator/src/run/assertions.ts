@@ -36,7 +36,8 @@ function isAssertion(error: object): boolean {
     NAMES.test(textOf(error, 'name')) ||
     NAMES.test(textOf(read(error, 'constructor'), 'name')) ||
     MESSAGES.test(message) ||
-    MATCHERS.test(/^ +at .*/m.exec(stack)?.[0] ?? '')
+    // A built-in function, such as `Array.from`, has no line number: its caller counts.
+    MATCHERS.test(/^ +at .*:\d+.*/m.exec(stack)?.[0] ?? '')
   );
 }
 

@@ -61,6 +61,7 @@ describe('a failed assertion', () => {
     ['a matcher that awaits', () => expect(Promise.reject(new Error('no'))).resolves.toBe(2)],
     ["a test's own matcher", () => expect(1).toBeMine()],
     ['a matcher with a wrong value', () => expect(undefined).toBeGreaterThan(1)],
+    ['a matcher that fails in a built-in function', () => expect(undefined).toContainEqual(1)],
     ['expect.poll', () => expect.poll(() => 1, { timeout: 200 }).toBe(2)],
     ['vi.waitUntil', () => vi.waitUntil(() => false, 200)],
     ['another realm', () => runInNewContext("throw Object.assign(new Error('no'), { matcherResult: {} })")],
