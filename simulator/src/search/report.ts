@@ -44,7 +44,7 @@ export function toDifferenceError(first: Outcome, second: Outcome): SimulationEr
     `  second: ${lineOf(second, secondStory)}`,
     ...(first.end === 'passed' ? [] : [`The first run ${endOf(first)}`]),
     'Look for state that outlives a run, such as a variable of a module. Also look for copies of Date.now or Math.random',
-    'from before the import of curator-ts/testing/simulate.',
+    "from before the import of curator-ts/testing/simulate. The ids of nanoid 6 can't follow the seed: use crypto.randomUUID().",
   ];
   return new SimulationError('NOT_DETERMINISTIC', lines.join('\n'), { seed: first.seed });
 }

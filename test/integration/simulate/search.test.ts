@@ -1,5 +1,6 @@
 /** The search over seeds: its faults, its stories, its proofs and its limits. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { nanoid } from 'nanoid';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
 import { simulate } from 'zookeeper-simulator-ts';
@@ -130,6 +131,18 @@ describe('a second run', () => {
     );
     expect(code).toBe('NOT_DETERMINISTIC');
     expect(message).toMatch(/db.put\('same'\)\n {2}first: .* db.put\(1\)\n {2}second: .* db.put\(2\)\n/);
+  });
+
+  it('names nanoid 6, whose ids differ', async () => {
+    const { code, message } = await failureOf(
+      simulate({}, async (world) => {
+        const db = world.service('db', { put: () => undefined });
+        world.process('a', () => db.put(nanoid()));
+        await sleep(1);
+      }),
+    );
+    expect(code).toBe('NOT_DETERMINISTIC');
+    expect(message).toMatch(/nanoid 6 .* use crypto\.randomUUID\(\)/);
   });
 
   it('may print other text, and more of it', async () => {
