@@ -1,7 +1,7 @@
 /** Installs the package in an empty folder, as root and as an ordinary user, and runs the README's program and the commands. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { access, constants, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
@@ -108,6 +108,8 @@ it('with --omit=optional, only curator-ts/rx lacks rxjs', async ({ onTestFinishe
 
 describe('in a clone', () => {
   it('the commands run after npm ci', async () => {
+    const { bin } = JSON.parse(await readFile(join(root, 'package.json'), 'utf8'));
+    for (const path of Object.values<string>(bin)) await access(join(root, path), constants.X_OK);
     expect(await run('npx', ['zkserver', '--version'], { cwd: root })).toMatch(/version \d+\.\d+\.\d+/);
   });
 
