@@ -5,7 +5,7 @@ const NAMES = /^(AssertionError|AssertError|JestAssertionError|JestExtendError)\
 /** These throw a plain error: a matcher that got a wrong value, a snapshot, and the waits of vitest. */
 const MESSAGES = /expect\(.*\s+\S*Matcher error|^Snapshot .*mismatched|^Timed out in wait(For|Until)!/;
 const MATCHERS =
-  /[\\/]node_modules[\\/](@vitest[\\/](expect|snapshot|utils)|vitest[\\/]dist[\\/]chunks|chai|expect|jest-matcher-utils)[\\/]/;
+  /[\\/]node_modules[\\/](@vitest[\\/](expect|snapshot|utils)|vitest[\\/]dist[\\/]chunks(?![\\/]spy\.)|chai|expect|jest-matcher-utils)[\\/]/;
 /** Where errors keep others: `AggregateError`, and `SuppressedError` after `using`. */
 const INNER_FIELDS = ['cause', 'errors', 'error', 'suppressed'];
 /** Getters can make up new errors without end. */

@@ -121,6 +121,9 @@ describe('a failed assertion', () => {
     expect(await outputOf(main)).toEqual(['the check']);
   });
 
+  it('is not seen in the error of a built-in function behind a mock', () =>
+    once(swallowing(() => vi.fn(JSON.parse)('{'))));
+
   it('is not seen in other errors, however they are built', async () => {
     const cycle = new Error('an assertion in words');
     cycle.cause = cycle;
