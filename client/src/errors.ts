@@ -187,8 +187,8 @@ export class InvalidConnectStringError extends ZooKeeperError {
 }
 
 /**
- * A request or reply exceeds its size limit. A request larger than `frameBytesMax` was not sent. An oversized reply was
- * discarded, but the server executed the request. The same call fails again until the limit is raised.
+ * A request or reply exceeds its size limit. Nothing was written: a transaction whose reply would be too large is
+ * not sent. The same call fails again until the limit is raised.
  */
 export class FrameTooLargeError extends ZooKeeperError {
   override readonly name = 'FrameTooLargeError';
@@ -211,7 +211,10 @@ export interface ConnectionLossDetails extends ErrorDetails {
   readonly failures?: ReadonlyMap<string, Error> | undefined;
 }
 
-/** The connection broke before the answer came, or no server could be reached. The outcome of a write is unknown. */
+/**
+ * No server could be reached, or a reply was lost and the znodes don't show whether the write was applied. Read them before
+ * you write again.
+ */
 export class ConnectionLossError extends ZooKeeperError {
   override readonly name = 'ConnectionLossError';
   override readonly code = 'CONNECTION_LOSS';
@@ -232,6 +235,15 @@ export const toReasons = (failures: ReadonlyMap<string, Error>): string =>
 export class OperationTimeoutError extends ZooKeeperError {
   override readonly name = 'OperationTimeoutError';
   override readonly code = 'OPERATION_TIMEOUT';
+}
+
+/**
+ * A recursive delete was refused after it had deleted a part of the tree. `cause` is the refusal. Only a tree of more than
+ * 1,000 znodes, or one that keeps changing, is deleted in parts.
+ */
+export class PartlyDeletedError extends ZooKeeperError {
+  override readonly name = 'PartlyDeletedError';
+  override readonly code = 'PARTLY_DELETED';
 }
 
 // The session is over.
@@ -302,6 +314,7 @@ shareClasses({
   EphemeralLimitError,
   ConnectionLossError,
   OperationTimeoutError,
+  PartlyDeletedError,
   SessionExpiredError,
   ClientClosedError,
   AuthFailedError,
@@ -316,6 +329,7 @@ export type FailureCode =
   | 'INVALID_CONNECT_STRING'
   | 'FRAME_TOO_LARGE'
   | 'EPHEMERAL_LIMIT'
+  | 'PARTLY_DELETED'
   | 'SCHEMA_VIOLATION'
   | 'ILLEGAL_STATE'
   | 'SESSION_FAILED'

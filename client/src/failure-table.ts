@@ -17,6 +17,7 @@ const TABLE: ReadonlyMap<string, Row> = new Map<FailureCode, Row>([
   ['CONNECTION_LOSS', { means: 'outcome unknown', needs: 'connection' }],
   ['OPERATION_TIMEOUT', { means: 'outcome unknown', needs: 'connection' }],
   ['SESSION_MOVED', { means: 'outcome unknown', needs: 'connection' }],
+  ['PARTLY_DELETED', { means: 'outcome unknown' }],
   ['SESSION_EXPIRED', { means: 'session ended', needs: 'connection' }],
   // The call was bound to its session, so the next session is of no use to it.
   ['SESSION_FAILED', { means: 'session ended' }],
@@ -33,10 +34,7 @@ const rowOf = (error: unknown): Row => (isZooKeeperError(error) ? (TABLE.get(err
 /** Whether the server or this client refused the request, so that it had no effect. */
 export const isRefused = (error: unknown): boolean => rowOf(error).means === 'refused';
 
-/**
- * Whether the error concerns the connection or session, and not the request. A write may still have been applied, so
- * its retry may be refused (`NODE_EXISTS`, `BAD_VERSION`, `NO_NODE`).
- */
+/** Whether the error concerns the connection or session, and not the request. A write may still have been applied. */
 export const isRetryable = (error: unknown): boolean => rowOf(error).needs === 'connection';
 
 /** Whether the call may succeed once the client has a server with a quorum. */

@@ -81,6 +81,7 @@ export {
   NotReadOnlyError,
   NoWatcherError,
   OperationTimeoutError,
+  PartlyDeletedError,
   QuotaExceededError,
   ReconfigDisabledError,
   ReconfigInProgressError,

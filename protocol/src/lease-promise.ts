@@ -14,3 +14,9 @@ export const IN_GRACE = 0x5e;
 
 /** The `protocolVersion` of a refusal to such a client: the server has lost what the client has seen. */
 export const HISTORY_LOST = 0x5e;
+
+/**
+ * The error code of a ping's reply that nobody has asked for. A standalone server sends it last, to the clients that have asked
+ * for the promise. It says that no request without a reply was applied, so they can all be sent again.
+ */
+export const NOTHING_MORE_APPLIED = -0x5e;

@@ -7,6 +7,7 @@
  * - After `close()`, a call rejects only when the session is closed. Otherwise its caller could exit the process, and
  *   leave the session and its ephemerals behind.
  * - A settled call has no timer and no listener.
+ * - A write that got no reply is sent again only if it was not applied, unless its caller finds that out itself.
  */
 
 import type { ConnectionState } from '../connection-state.ts';
@@ -25,7 +26,8 @@ import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import { describeError } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
 import { FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
-import type { CallAttempt, OperationOptions } from '../operations/operation-options.ts';
+import type { CallAttempt, OperationOptions, RetryingCaller } from '../operations/operation-options.ts';
+import { type LostWrite, LostWrites, unknownOutcome } from '../resend/lost-writes.ts';
 import type { RetryPolicy } from '../retry.ts';
 import { type Clock, startLimit, type Timer } from '../session/transport.ts';
 import { followCall } from '../test-time/waits.ts';
@@ -59,8 +61,6 @@ export interface CallHost {
 interface CallSettings {
   readonly retryPolicy: RetryPolicy;
   readonly operationTimeoutMs: number | undefined;
-  /** Whether a call's first pause ends as soon as the client has a connection again. False by default. */
-  readonly retriesOnReconnect?: boolean;
   readonly logRetry: (line: string) => void;
 }
 
@@ -74,6 +74,7 @@ export class RetriedCalls {
   readonly host: CallHost;
   readonly settings: CallSettings;
   readonly pending = new ListenerList<PendingCall>();
+  readonly lostWrites = new LostWrites(() => this.review());
   /** The size of the calls that wait for a connection, or for their next attempt. */
   waitingBytes = 0;
 
@@ -113,10 +114,12 @@ export class RetriedCalls {
  */
 const GIVEN_UP = Symbol.for('curator-ts.given-up');
 
+const asGivenUp = (error: Error): Error => Object.defineProperty(error, GIVEN_UP, { value: true });
+
 /** The pause between the attempts of a lasting call, whatever the retry policy says (CURATOR-209). */
 const LASTING_PAUSE_MS = 1000;
 
-class RetriedCall<T> implements Caller, PendingCall {
+class RetriedCall<T> implements RetryingCaller, PendingCall {
   request: Caller['request'];
   givenUp: Caller['givenUp'];
   attemptNumber = 0;
@@ -139,8 +142,10 @@ class RetriedCall<T> implements Caller, PendingCall {
   #stopWaiting: (() => void) | undefined;
   /** The failures that the retry policy was asked about. */
   #retryCount = 0;
-  /** A read-only server has refused a write that an earlier attempt may have applied. */
+  /** An earlier attempt may have applied a write, and a read-only server can't say. */
   #needsQuorum = false;
+  /** The write of the last attempt, if it got no reply. */
+  #lost: LostWrite | undefined;
 
   constructor(
     calls: RetriedCalls,
@@ -193,9 +198,16 @@ class RetriedCall<T> implements Caller, PendingCall {
     }
   }
 
-  /** Later pauses stay whole: the request itself may be what makes the server hang up. */
+  lookFirst(lost: LostWrite): void {
+    if (this.#phase === 'settled') return;
+    this.#lost = lost;
+    this.#needsQuorum = true;
+    this.#calls.lostWrites.add(lost);
+  }
+
+  /** So calls go on in their order. After a second attempt the pause stays whole: its request may make the server hang up. */
   #pausesUntilReconnect(): boolean {
-    return this.#phase === 'pausing' && this.#retryCount === 1 && this.#calls.settings.retriesOnReconnect === true;
+    return this.#phase === 'pausing' && this.attemptNumber <= 1;
   }
 
   #attemptOrWait(): void {
@@ -209,6 +221,7 @@ class RetriedCall<T> implements Caller, PendingCall {
         isConnected ? this.#attemptOrWait() : this.#onFailure(host.connectionLoss(waitMs)),
       );
     }
+    if (this.#hasFoundOutcome()) return;
     this.attemptNumber++;
     try {
       this.#attempt(host.zookeeper, this).then(
@@ -218,6 +231,17 @@ class RetriedCall<T> implements Caller, PendingCall {
     } catch (error) {
       this.#onFailure(error);
     }
+  }
+
+  /** Ends the call, unless it has no lost write, or that was not applied. */
+  #hasFoundOutcome(): boolean {
+    const lost = this.#lost;
+    this.#lost = undefined;
+    if (lost === undefined || lost.finding?.kind === 'not applied') return false;
+    if (lost.finding?.kind !== 'applied') this.#giveUp(asGivenUp(unknownOutcome(lost.write)));
+    // The write is that of this call's attempts, and has their type of result.
+    else if (this.#settle()) this.#resolve(lost.finding.result as T);
+    return true;
   }
 
   #onFailure(cause: unknown): void {
@@ -255,7 +279,7 @@ class RetriedCall<T> implements Caller, PendingCall {
       throw new InvalidArgumentError('retryPolicy', `its nextDelayMs returned ${String(delayMs)}`, { cause: error });
     }
     publishRetry(() => ({ attempt: retryCount + 1, elapsedMs, delayMs, error }));
-    if (delayMs === undefined) Object.defineProperty(error, GIVEN_UP, { value: true });
+    if (delayMs === undefined) asGivenUp(error);
     else settings.logRetry(`attempt ${retryCount + 1} failed, next in ${delayMs} ms: ${describeError(error)}`);
     return delayMs;
   }
@@ -268,9 +292,10 @@ class RetriedCall<T> implements Caller, PendingCall {
   }
 
   #isReady(): boolean {
-    const { connected, state } = this.#calls.host;
-    if (state !== 'READ_ONLY') return connected;
-    return connected && !this.#needsQuorum && !this.#options[ONE_ATTEMPT] && !this.#isLasting();
+    const { host, lostWrites } = this.#calls;
+    if (!host.connected) return false;
+    if (host.state === 'READ_ONLY') return !this.#needsQuorum && !this.#options[ONE_ATTEMPT] && !this.#isLasting();
+    return !lostWrites.holdUp(host.zookeeper) || Boolean(this.#options[ONE_ATTEMPT]);
   }
 
   /** Ends the call if its bound session is over. */
@@ -314,6 +339,7 @@ class RetriedCall<T> implements Caller, PendingCall {
     if (!this.#entry?.remove()) return false;
     this.#endPhase();
     this.#phase = 'settled';
+    if (this.#lost !== undefined) this.#calls.lostWrites.delete(this.#lost);
     this.#limit?.cancel();
     this.#stopWaiting?.();
     return true;

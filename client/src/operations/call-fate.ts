@@ -3,7 +3,10 @@
  * copies of this package share them.
  */
 
-/** The option under which a call reports to a {@link Fate}. */
+/**
+ * The option under which a call reports to a {@link Fate}. After a lost reply, such a call sends its write again without
+ * a look, and the recipe finds out what has happened.
+ */
 export const FATE: unique symbol = Symbol.for('curator-ts.fate');
 
 /**
@@ -28,6 +31,9 @@ export interface Fate {
 }
 
 export const newFate = (): Fate => ({ wasResent: false });
+
+/** The options for a write that may be applied twice, and whose caller accepts a refusal that its first attempt has caused. */
+export const REPEATABLE = { [FATE]: newFate() } as const;
 
 /**
  * The view of a client for a recipe's own bookkeeping, such as a release or an acknowledgement. Its calls outlast any

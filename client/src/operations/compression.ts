@@ -4,7 +4,7 @@
  */
 import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import { ZooKeeperError } from '../errors.ts';
-import { toBytes } from '../zookeeper/arguments.ts';
+import { toOwnBytes } from '../zookeeper/arguments.ts';
 
 export interface CompressionProvider {
   /** @param path as the caller gave it */
@@ -47,13 +47,13 @@ export function toStored(
 }
 
 /**
- * The data as bytes, or the client's default data.
+ * A copy of the data as bytes, or of the client's default data.
  * @throws InvalidArgumentError if it is neither bytes nor a string
  */
 export const toGiven = (
   { defaultData }: Pick<CompressionScope, 'defaultData'>,
   data: Uint8Array | string | undefined,
-): Uint8Array => toBytes(data ?? defaultData);
+): Uint8Array => toOwnBytes(data ?? defaultData);
 
 /** The data that a caller passes to a write. */
 export interface StoredData {

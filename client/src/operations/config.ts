@@ -4,11 +4,13 @@
  */
 
 import { WatcherType } from 'zookeeper-protocol-ts';
+import { NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
 import { checkOptions } from '../usage-warnings.ts';
 import type { ReconfigOptions as Reconfiguration } from '../zookeeper/arguments.ts';
-import { CALLER } from '../zookeeper/call.ts';
+import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { CONFIG_PATH } from '../zookeeper/zookeeper.ts';
 import type { ZnodeData } from './get-data.ts';
+import { lookIfLost } from './lost-reply.ts';
 import { CallModifiers } from './modifiers.ts';
 import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
@@ -34,18 +36,25 @@ const OPTIONS = operationOptionNames<keyof ReconfigOptions>({
   fromConfig: true,
 });
 
-/**
- * Changes the members of the ensemble; resolves to the new configuration. With `fromConfig`, the retry after a lost
- * answer may reject with `BadVersionError` because of its own first attempt.
- */
+const RECONFIG: Write<never> = {
+  name: 'reconfig',
+  path: undefined,
+  look: async (evidence) => (evidence.isOld((await evidence.zk.getConfig()).stat.mzxid) ? NOT_APPLIED : UNKNOWN),
+};
+
+/** Changes the members of the ensemble; resolves to the new configuration. */
 export async function reconfigEnsemble(scope: OperationScope, options: ReconfigOptions): Promise<ZnodeData> {
   checkOptions('reconfig(options)', options, OPTIONS);
   const { joining, leaving, newMembers, fromConfig } = options;
+  const change = { joining: copyOf(joining), leaving: copyOf(leaving), newMembers: copyOf(newMembers), fromConfig };
   return await scope.call(
-    (zk, caller) => zk.reconfig({ joining, leaving, newMembers, fromConfig, [CALLER]: caller }),
+    (zk, caller) =>
+      zk.reconfig({ ...change, [CALLER]: caller, [ON_UNANSWERED]: lookIfLost(zk, caller, RECONFIG, options) }),
     options,
   );
 }
+
+const copyOf = (servers: readonly string[] | undefined) => (Array.isArray(servers) ? [...servers] : servers);
 
 /** Fluent form of {@link ReadOptions} for the configuration; `forEnsemble` runs it. */
 export class GetConfigBuilder<Result = Buffer> extends ReadBuilder<ReadOptions> {

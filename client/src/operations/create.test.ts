@@ -122,10 +122,10 @@ describe('create', () => {
     expect(await resultOf(server, client.create('/q/', { mode: 'PERSISTENT_SEQUENTIAL' }))).toBe('/q/0000000000');
   });
 
-  it('without protection, a retry after a lost answer finds its own znode in the way', async () => {
+  it("without protection, it can't tell its own znode from another's after a lost answer", async () => {
     const { server, client } = await started();
     server.fate = first(1, 'create2', 'lose reply');
-    expect(await failureOf(server, client.create('/a'))).toBeInstanceOf(NodeExistsError);
+    expect(await failureOf(server, client.create('/a'))).toBeInstanceOf(ConnectionLossError);
   });
 });
 
@@ -346,7 +346,9 @@ describe('create with protection', () => {
   it('does so when the call is aborted between two attempts', async () => {
     const { server, client } = await started({ retry: new RetryNTimes(2, 60_000) });
     const controller = new AbortController();
-    server.fate = first(1, 'create2', 'lose reply');
+    // Only after a second attempt does a pause outlast the outage.
+    const fates = [first(1, 'create2', 'lose reply'), first(1, 'sync', 'lose request')];
+    server.fate = (request) => fates.map((fate) => fate(request)).find(Boolean);
     const creating = client.create('/n-', { ...options, signal: controller.signal });
     creating.catch(() => undefined);
     await server.clock.advance(3000);

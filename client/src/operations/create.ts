@@ -6,25 +6,30 @@ import {
   type CreateModeName,
   isEphemeral,
   isSequential,
-  NO_SESSION,
   parentOf,
   type Stat,
 } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError, type NodeExistsError } from '../errors.ts';
 import { isRefused } from '../failure-table.ts';
-import { checkFlag, checkOptions, optionNames, warnOfMistake } from '../usage-warnings.ts';
-import { checkAcl, checkMode, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
-import { CALLER, type Caller } from '../zookeeper/call.ts';
+import type { Evidence } from '../resend/evidence.ts';
+import { type Finding, NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
+import { checkFlag, checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkAcl, checkMode, checkNewData, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
+import { CALLER, type Caller, ON_UNANSWERED } from '../zookeeper/call.ts';
+import { ANY_VERSION } from '../zookeeper/counters.ts';
 import { CREATOR } from '../zookeeper/ephemeral-writes.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { aclFor } from './acl-provider.ts';
 import { PROTECTED_ID } from './call-fate.ts';
 import { toGiven, toStored } from './compression.ts';
 import { createPath, PARENT_ATTEMPTS } from './create-path.ts';
+import { applyAcl, hasWantedOwner, prepareForData, type WantedZnode } from './existing-znode.ts';
+import { lookIfLost } from './lost-reply.ts';
 import { CreateModifiers, type NewZnodeOptions } from './modifiers.ts';
-import { type OperationOptions, operationOptionNames } from './operation-options.ts';
+import { type OperationOptions, operationOptionNames, type RetryingCaller } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { deleteIfExists, deleteProtected, findProtected, randomUuid, toProtectedPath } from './protection.ts';
+import { findSetData } from './set-data.ts';
 
 /** How to create a znode. */
 export interface CreateOptions extends NewZnodeOptions, OperationOptions {
@@ -35,21 +40,21 @@ export interface CreateOptions extends NewZnodeOptions, OperationOptions {
   /** As `parents`, but as containers, which the server deletes when their last child has gone. */
   readonly containers?: boolean | undefined;
   /**
-   * Put `_c_<uuid>-` in front of the name, so that a lost answer can't leave an unknown znode behind. A retry looks for
-   * the znode first. If the call finally fails or is aborted, the znode is deleted in the background.
+   * Put `_c_<uuid>-` in front of the name, so that the client recognizes the znode after a lost reply.
+   * If the call finally fails or is aborted, the znode is deleted in the background.
    */
   readonly protect?: boolean | undefined;
   /** @internal */
   readonly [PROTECTED_ID]?: string | undefined;
   /**
    * If the znode exists, sets its data instead. With a version, the znode must have that version. The result has the
-   * updated `Stat`. It also writes to an ephemeral of another session, and warns that the znode ends with its owner.
+   * updated `Stat`. The znode first gets the `acl`, if one is given. The call rejects with `NodeExistsError` unless the znode
+   * is ephemeral exactly if the mode is, and then belongs to this session.
    */
   readonly orSetData?: boolean | { readonly version: number } | undefined;
   /**
-   * Succeeds if the znode exists with the same data at version 0, so that a retry does not fail on its own first
-   * attempt. An ephemeral znode must belong to this session. Success does not prove that this call created the znode.
-   * `orSetData` takes precedence.
+   * Succeeds if the znode exists with the same data at version 0, also after a lost reply. Mode and `acl` count as with
+   * `orSetData`, which takes precedence. Success does not prove that this call created the znode.
    */
   readonly idempotent?: boolean | undefined;
   /** Aborting rejects with the signal's reason. A request already sent is not undone, unless `protect` is set. */
@@ -78,10 +83,6 @@ export interface CreatedZnode {
   readonly stat: Stat;
 }
 
-/**
- * Creates a znode. Without `protect`, a retry after a lost reply may create a second sequential znode or fail with
- * `NodeExistsError`, as in Curator.
- */
 export async function createZnode<Result>(
   scope: OperationScope,
   path: string,
@@ -90,23 +91,40 @@ export async function createZnode<Result>(
 ): Promise<Result> {
   checkOptions('create(path, options)', options, OPTIONS);
   const mode = toCreateMode(options.mode);
-  const target = scope.namespace.toServer(path, { sequential: isSequential(mode) });
+  const given = scope.namespace.toServer(path, { sequential: isSequential(mode) });
   // Validate now, so that an invalid call does not wait for a connection first.
-  checkTtl(mode, options.ttlMs);
-  checkOrSetData(options.orSetData);
-  if (options.acl !== undefined) checkAcl(options.acl);
+  const ttlMs = checkTtl(mode, options.ttlMs);
+  const setsVersion = checkOrSetData(options);
+  const acl = options.acl === undefined ? undefined : checkAcl(options.acl);
   scope.schemaSet?.checkCreate(
-    { path, data: toGiven(scope, options.data), acl: options.acl ?? aclFor(scope.aclProvider, target) },
+    { path, data: toGiven(scope, options.data), acl: acl ?? aclFor(scope.aclProvider, given) },
     mode,
   );
+  const { applyAclToParents, parents, containers, idempotent = false } = options;
+  const id = options.protect ? (options[PROTECTED_ID] ?? randomUuid(scope.random)) : undefined;
+  const target = id === undefined ? given : toProtectedPath(given, id);
   const stored = toStored(scope, path, options);
-  const request = { options, mode, data: stored instanceof Uint8Array ? stored : await stored };
-  const protection = options.protect ? new ProtectedCreate(scope, target, request) : undefined;
+  const creation = new Creation(scope, path, {
+    kind: 'create',
+    path: target,
+    mode,
+    ttlMs,
+    acl: acl ?? aclFor(scope.aclProvider, target),
+    isAclGiven: acl !== undefined,
+    aclOfParents: applyAclToParents ? acl : undefined,
+    parents,
+    containers,
+    setsVersion,
+    idempotent,
+    options,
+    data: stored instanceof Uint8Array ? stored : await stored,
+  });
+  const protection = id === undefined ? undefined : new ProtectedCreate(scope, creation, id);
   try {
     const created = await scope.call(
-      (zk, caller) => protection?.attempt(zk, caller) ?? createOnce(scope, zk, target, request, caller),
+      (zk, caller) => protection?.attempt(zk, caller) ?? creation.attempt(zk, caller),
       options,
-      request.data.length,
+      creation.request.data.length,
     );
     return toResult({ path: scope.namespace.toUser(created.path), stat: created.stat });
   } catch (error) {
@@ -117,20 +135,31 @@ export async function createZnode<Result>(
 
 const OR_SET_DATA_OPTIONS = optionNames<'version'>({ version: true });
 
-function checkOrSetData(orSetData: CreateOptions['orSetData']): void {
-  if (typeof orSetData !== 'object' || orSetData === null)
-    return checkFlag('create(path, options)', 'orSetData', orSetData);
+/** Returns the version that an existing znode must have for its data to be set. Undefined without `orSetData`. */
+function checkOrSetData(options: CreateOptions): number | undefined {
+  const { orSetData } = options;
+  if (orSetData && 'data' in options) checkNewData(options.data);
+  if (typeof orSetData !== 'object' || orSetData === null) {
+    checkFlag('create(path, options)', 'orSetData', orSetData);
+    return orSetData ? ANY_VERSION : undefined;
+  }
   checkOptions('orSetData', orSetData, OR_SET_DATA_OPTIONS);
-  checkVersion(orSetData.version, 'orSetData.version');
+  return checkVersion(orSetData.version, 'orSetData.version');
 }
 
-/**
- * The resolved mode and data, shared by all attempts. They are not spread into a copy of the options. An object that
- * defines `data` twice is slow to build and lives long, which cost a third of a create's CPU time.
- */
-interface CreateRequest {
-  readonly mode: CreateMode;
-  readonly data: Uint8Array;
+/** What the options were at the call. The caller may use its object again while the call waits. */
+interface CreateRequest extends WantedZnode {
+  readonly kind: 'create';
+  /** As the session receives it. */
+  readonly path: string;
+  readonly ttlMs: number | undefined;
+  readonly aclOfParents: readonly Acl[] | undefined;
+  readonly parents: boolean | undefined;
+  readonly containers: boolean | undefined;
+  /** See {@link checkOrSetData}. */
+  readonly setsVersion: number | undefined;
+  readonly idempotent: boolean;
+  /** Only for what recipes put there. */
   readonly options: CreateOptions;
 }
 
@@ -141,120 +170,168 @@ export function toCreateMode(mode: CreateMode | CreateModeName = CreateMode.PERS
   throw new InvalidArgumentError('mode', `${String(mode)} is not a CreateMode`);
 }
 
-/** One attempt. Only a refusal costs more than one request. */
-function createOnce(
-  scope: OperationScope,
-  zk: ZooKeeper,
-  path: string,
-  request: CreateRequest,
-  caller: Caller | undefined,
-): Promise<CreatedZnode> {
-  return send(scope, zk, path, request, caller).catch((error) => overcome(scope, zk, path, request, caller, error));
-}
+/** One call, over all its attempts. */
+class Creation implements Write<CreatedZnode> {
+  readonly name = 'create';
+  readonly path: string;
+  readonly request: CreateRequest;
+  readonly #scope: OperationScope;
 
-function send(
-  scope: OperationScope,
-  zk: ZooKeeper,
-  path: string,
-  { mode, data, options }: CreateRequest,
-  caller: Caller | undefined,
-): Promise<CreatedZnode> {
-  const acl = options.acl ?? aclFor(scope.aclProvider, path);
-  return zk.create(path, { acl, ttlMs: options.ttlMs, mode, data, [CREATOR]: options[CREATOR], [CALLER]: caller });
-}
-
-/** Goes on after a create has failed: makes missing parents, or uses the existing znode, as far as the options allow. */
-async function overcome(
-  scope: OperationScope,
-  zk: ZooKeeper,
-  path: string,
-  request: CreateRequest,
-  caller: Caller | undefined,
-  firstError: unknown,
-): Promise<CreatedZnode> {
-  const { acl, applyAclToParents, parents, containers } = request.options;
-  const parent = parentOf(path);
-  // The namespace's own znode is a container: it may have been deleted since the client made it.
-  const isInNamespaceRoot = parent === scope.namespace.root;
-  let attempts = parents || containers || isInNamespaceRoot ? PARENT_ATTEMPTS : 0;
-  for (let error = firstError; ;) {
-    // The second create, after the parents, can also find the znode (CURATOR-719).
-    if (hasCode<NodeExistsError>(error, 'NODE_EXISTS')) {
-      const existing = await useExisting(zk, path, request, caller, error);
-      if (existing !== undefined) return existing;
-    } else {
-      if (!hasCode(error, 'NO_NODE') || attempts-- === 0) throw error;
-      await createPath(zk, parent, {
-        containers: (containers || isInNamespaceRoot) && scope.containers,
-        aclOf: (ancestor) => (applyAclToParents ? acl : undefined) ?? aclFor(scope.aclProvider, ancestor),
-        caller,
-      });
-    }
-    try {
-      return await send(scope, zk, path, request, caller);
-    } catch (nextError) {
-      error = nextError;
-    }
+  constructor(scope: OperationScope, path: string, request: CreateRequest) {
+    this.#scope = scope;
+    this.path = path;
+    this.request = request;
   }
-}
 
-/**
- * Applies `orSetData` or `idempotent` to an existing znode. Returns undefined if it has been deleted meanwhile.
- * @throws the refusal, if the existing znode is not acceptable
- */
-async function useExisting(
-  zk: ZooKeeper,
-  path: string,
-  { mode, data, options }: CreateRequest,
-  caller: Caller | undefined,
-  refusal: NodeExistsError,
-): Promise<CreatedZnode | undefined> {
-  const { orSetData, idempotent } = options;
-  try {
-    if (orSetData) {
-      const version = typeof orSetData === 'object' ? orSetData.version : -1;
-      const stat = await zk.setData(path, data, { version, [CALLER]: caller });
-      if (stat.ephemeralOwner !== NO_SESSION && stat.ephemeralOwner !== zk.sessionId) {
-        warnOfMistake(`orSetData wrote to ${path}, an ephemeral znode of another session: it ends with its owner`);
+  /** Only a refusal costs more than one request. */
+  attempt(zk: ZooKeeper, caller: RetryingCaller): Promise<CreatedZnode> {
+    const onUnanswered = lookIfLost(zk, caller, this, this.request.options);
+    return this.send(zk, caller, onUnanswered).catch((error) => this.overcome(zk, caller, onUnanswered, error));
+  }
+
+  send(zk: ZooKeeper, caller: Caller | undefined, onUnanswered: OnUnanswered): Promise<CreatedZnode> {
+    const { path, acl, ttlMs, mode, data, options } = this.request;
+    return zk.create(path, {
+      acl,
+      ttlMs,
+      mode,
+      data,
+      [CREATOR]: options[CREATOR],
+      [CALLER]: caller,
+      [ON_UNANSWERED]: onUnanswered,
+    });
+  }
+
+  /** Goes on after a create has failed: makes missing parents, or uses the existing znode, as far as the options allow. */
+  async overcome(
+    zk: ZooKeeper,
+    caller: RetryingCaller | undefined,
+    onUnanswered: OnUnanswered,
+    firstError: unknown,
+  ): Promise<CreatedZnode> {
+    const scope = this.#scope;
+    const { path, aclOfParents, parents, containers } = this.request;
+    const parent = parentOf(path);
+    // The namespace's own znode is a container: it may have been deleted since the client made it.
+    const isInNamespaceRoot = parent === scope.namespace.root;
+    let attempts = parents || containers || isInNamespaceRoot ? PARENT_ATTEMPTS : 0;
+    for (let error = firstError; ;) {
+      // The second create, after the parents, can also find the znode (CURATOR-719).
+      if (hasCode<NodeExistsError>(error, 'NODE_EXISTS')) {
+        const stat = await this.#useExisting(zk, caller, error);
+        if (stat !== undefined) return { path, stat };
+      } else {
+        if (!hasCode(error, 'NO_NODE') || attempts-- === 0) throw error;
+        await createPath(zk, parent, {
+          containers: (containers || isInNamespaceRoot) && scope.containers,
+          aclOf: (ancestor) => aclOfParents ?? aclFor(scope.aclProvider, ancestor),
+          caller,
+        });
       }
-      return { path, stat };
+      try {
+        return await this.send(zk, caller, onUnanswered);
+      } catch (nextError) {
+        error = nextError;
+      }
     }
-    if (idempotent) {
-      const existing = await zk.getData(path, { [CALLER]: caller });
-      const owner = isEphemeral(mode) ? zk.sessionId : NO_SESSION;
-      const { version, ephemeralOwner } = existing.stat;
-      if (version === 0 && ephemeralOwner === owner && existing.data.equals(data)) return { path, stat: existing.stat };
-    }
-  } catch (error) {
-    if (hasCode(error, 'NO_NODE')) return undefined;
-    throw error;
   }
-  throw refusal;
+
+  async look(evidence: Evidence): Promise<Finding<CreatedZnode>> {
+    const { request } = this;
+    const { path, mode, setsVersion, idempotent } = request;
+    if (isEphemeral(mode)) {
+      if (evidence.isSessionOver) return NOT_APPLIED;
+      evidence.noteCreates([request]);
+      const created = await evidence.findEphemeral(request);
+      if (created !== undefined) return { kind: 'applied', result: created };
+    }
+    if (await evidence.lacks([request])) return NOT_APPLIED;
+    if (isSequential(mode) || !(idempotent || setsVersion === ANY_VERSION)) return UNKNOWN;
+    const stat = await this.#acceptEqual(evidence.zk, undefined);
+    return stat === undefined ? UNKNOWN : { kind: 'applied', result: { path, stat } };
+  }
+
+  /**
+   * Applies `orSetData` or `idempotent` to an existing znode. Returns undefined if it has been deleted meanwhile.
+   * @throws the refusal, if the existing znode is not acceptable
+   */
+  async #useExisting(
+    zk: ZooKeeper,
+    caller: RetryingCaller | undefined,
+    refusal: NodeExistsError,
+  ): Promise<Stat | undefined> {
+    const { setsVersion, idempotent } = this.request;
+    try {
+      if (setsVersion !== undefined) return await this.#setData(zk, caller, setsVersion);
+      const stat = idempotent ? await this.#acceptEqual(zk, caller) : undefined;
+      if (stat !== undefined) return stat;
+    } catch (error) {
+      if (hasCode(error, 'NO_NODE')) return undefined;
+      throw error;
+    }
+    throw refusal;
+  }
+
+  async #setData(zk: ZooKeeper, caller: RetryingCaller | undefined, version: number): Promise<Stat | undefined> {
+    const { path, data, idempotent, options } = this.request;
+    if (!(await prepareForData(zk, path, this.request, { version, caller }))) return undefined;
+    const write: Write<CreatedZnode> = {
+      name: this.name,
+      path: this.path,
+      look: async (evidence) => {
+        const operation = { kind: 'setData', path, data, version } as const;
+        const finding = await findSetData(evidence, operation, idempotent || version === ANY_VERSION);
+        return finding.kind === 'applied' ? { kind: 'applied', result: { path, stat: finding.result } } : finding;
+      },
+    };
+    const onUnanswered = caller && lookIfLost(zk, caller, write, options);
+    return await zk.setData(path, data, { version, [CALLER]: caller, [ON_UNANSWERED]: onUnanswered });
+  }
+
+  /** Undefined unless the znode is as this create would have made it. */
+  async #acceptEqual(zk: ZooKeeper, caller: Caller | undefined): Promise<Stat | undefined> {
+    const { request } = this;
+    const { data, stat } = await zk.getData(request.path, { [CALLER]: caller });
+    if (stat.version !== 0 || !hasWantedOwner(zk, request, stat) || !data.equals(request.data)) return undefined;
+    return (await applyAcl(zk, request.path, request, { caller })) ?? stat;
+  }
 }
+
+type OnUnanswered = (() => void) | undefined;
 
 /**
  * Creates a znode whose name carries an id. The id is fixed before the first attempt (CURATOR-489). Once a create was
  * sent and its outcome is unknown, each further attempt looks for the znode first. An ephemeral znode of an earlier
  * session would vanish with that session, so it is deleted and not reused (CURATOR-498).
  */
-class ProtectedCreate {
+class ProtectedCreate implements Write<CreatedZnode> {
+  readonly name = 'create';
+  readonly path: string;
   readonly #scope: OperationScope;
-  readonly #request: CreateRequest;
+  readonly #creation: Creation;
   readonly #id: string;
-  readonly #target: string;
+  readonly #parent: string;
   #latest: Promise<CreatedZnode> | undefined;
   #isOutcomeUnknown = false;
 
-  constructor(scope: OperationScope, path: string, request: CreateRequest) {
+  constructor(scope: OperationScope, creation: Creation, id: string) {
+    this.path = creation.path;
     this.#scope = scope;
-    this.#request = request;
-    this.#id = request.options[PROTECTED_ID] ?? randomUuid(scope.random);
-    this.#target = toProtectedPath(path, this.#id);
+    this.#creation = creation;
+    this.#id = id;
+    this.#parent = parentOf(creation.request.path);
   }
 
-  attempt(zk: ZooKeeper, caller: Caller): Promise<CreatedZnode> {
+  attempt(zk: ZooKeeper, caller: RetryingCaller): Promise<CreatedZnode> {
     if (!this.#isOutcomeUnknown) return this.#create(zk, caller);
     return this.#findOurs(zk, caller).then((ours) => ours ?? this.#create(zk, caller));
+  }
+
+  /** Only for a persistent znode. If that is missing, a consumer may have taken it. */
+  async look(evidence: Evidence): Promise<Finding<CreatedZnode>> {
+    const ours = await this.#findOurs(evidence.zk, undefined);
+    if (ours !== undefined) return { kind: 'applied', result: ours };
+    return (await evidence.keepsChildren(this.#parent)) ? NOT_APPLIED : UNKNOWN;
   }
 
   /** After the call has failed: deletes what it may have created, in the background. */
@@ -262,20 +339,21 @@ class ProtectedCreate {
     if (!this.#isOutcomeUnknown) return;
     const scope = this.#scope;
     const deleteCreated = ({ path }: CreatedZnode) => scope.guarantee((zk) => deleteIfExists(zk, path));
-    const search = () => this.#isOutcomeUnknown && deleteProtected(scope, parentOf(this.#target), this.#id);
+    const search = () => this.#isOutcomeUnknown && deleteProtected(scope, this.#parent, this.#id);
     this.#latest?.then(deleteCreated, search);
   }
 
-  #create(zk: ZooKeeper, caller: Caller): Promise<CreatedZnode> {
+  #create(zk: ZooKeeper, caller: RetryingCaller): Promise<CreatedZnode> {
     if (caller.givenUp !== undefined) throw caller.givenUp.reason;
-    const path = this.#target;
+    const { mode, options } = this.#creation.request;
+    const onUnanswered = isEphemeral(mode) ? undefined : lookIfLost(zk, caller, this, options);
     const wasUnknown = this.#isOutcomeUnknown;
     // No caller is named: the reply is needed even after an abort, because it names the znode to delete.
-    const sent = send(this.#scope, zk, path, this.#request, undefined);
+    const sent = this.#creation.send(zk, undefined, onUnanswered);
     this.#isOutcomeUnknown = true;
     this.#latest = sent.catch(async (firstError: unknown) => {
       try {
-        return await overcome(this.#scope, zk, path, this.#request, undefined, firstError);
+        return await this.#creation.overcome(zk, undefined, onUnanswered, firstError);
       } catch (error) {
         if (isRefused(error)) this.#isOutcomeUnknown = wasUnknown;
         throw error;
@@ -284,9 +362,9 @@ class ProtectedCreate {
     return this.#latest;
   }
 
-  async #findOurs(zk: ZooKeeper, caller: Caller): Promise<CreatedZnode | undefined> {
-    const { mode } = this.#request;
-    const found = await findProtected(zk, parentOf(this.#target), this.#id, caller);
+  async #findOurs(zk: ZooKeeper, caller: Caller | undefined): Promise<CreatedZnode | undefined> {
+    const { mode } = this.#creation.request;
+    const found = await findProtected(zk, this.#parent, this.#id, caller);
     const isOurs = ({ stat }: CreatedZnode) => !isEphemeral(mode) || stat.ephemeralOwner === zk.sessionId;
     for (const stale of found.filter((znode) => !isOurs(znode))) {
       this.#scope.guarantee((handle) => deleteIfExists(handle, stale.path));
@@ -342,8 +420,8 @@ export class CreateBuilder<Result = string> extends CreateModifiers<CreateOption
   }
 
   /** Creates the znode. Resolves to its path, including any sequence number. */
-  forPath(path: string, data?: Uint8Array | string): Promise<Result> {
-    const options = data === undefined ? this.options : { ...this.options, data };
+  forPath(path: string, ...given: [data?: Uint8Array | string | undefined]): Promise<Result> {
+    const options = given.length === 0 ? this.options : { ...this.options, data: given[0] };
     return createZnode(this.#scope, path, options, this.#toResult);
   }
 }

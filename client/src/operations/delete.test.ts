@@ -50,10 +50,10 @@ describe('delete', () => {
     expect(await settled(server, client.delete('/a', { version: 0 }))).toBeUndefined();
   });
 
-  it('finds nothing when its first attempt was done and the answer lost', async () => {
+  it('does not know who has deleted the znode when its answer is lost', async () => {
     const { server, client } = await started('/a');
     server.fate = () => (server.received.length === 1 ? 'lose reply' : undefined);
-    expect(await settled(server, client.delete('/a'))).toBeInstanceOf(NoNodeError);
+    expect(await settled(server, client.delete('/a'))).toBeInstanceOf(ConnectionLossError);
   });
 
   it('quietly: does not mind that there is nothing', async () => {
@@ -87,9 +87,11 @@ describe('delete with children', () => {
   it('goes on when somebody adds a child or deletes one meanwhile', async () => {
     const { server, client } = await started('/a', '/a/b', '/a/c');
     let latecomer = true;
-    server.fate = ({ operation, path }) => {
-      if (operation === 'delete' && path === '/a/b' && server.paths.includes('/a/c')) server.remove('/a/c');
-      if (operation === 'delete' && path === '/a' && latecomer && server.paths.join() === '/a') {
+    server.fate = ({ operation }) => {
+      if (operation !== 'multi') return undefined;
+      if (server.paths.includes('/a/c')) {
+        server.remove('/a/c');
+      } else if (latecomer) {
         latecomer = false;
         server.make('/a/late');
       }
@@ -122,6 +124,23 @@ describe('guaranteed delete', () => {
     expect(errors).toEqual([]);
   });
 
+  it('leaves a successor after an abort and a lost answer, and an error event tells', async () => {
+    const { server, client, errors } = await started('/a');
+    server.fate = ({ operation }) => (operation === 'delete' ? 'ignore' : undefined);
+    const deleting = client.delete('/a', { guaranteed: true, timeoutMs: 100 }).catch((error) => error);
+    await server.clock.settle();
+    server.remove('/a');
+    server.make('/a');
+    server.fate = () => undefined;
+    server.stop();
+    await server.clock.advance(200);
+    expect(await deleting).toBeInstanceOf(OperationTimeoutError);
+    server.start();
+    await server.clock.advance(10_000);
+    expect(server.paths).toEqual(['/a']);
+    expect(errors).toEqual([expect.any(ConnectionLossError)]);
+  });
+
   it('does not go on with what was refused (CURATOR-42)', async () => {
     const { server, client } = await started();
     expect(await settled(server, client.delete().guaranteed().forPath('/none'))).toBeInstanceOf(NoNodeError);
@@ -140,7 +159,7 @@ describe('guaranteed delete', () => {
     server.fate = () => undefined;
     await server.clock.advance(30_000);
     expect(errors).toEqual([]);
-    expect(server.received.at(-1)).toBe('delete /a');
+    expect(server.received.at(-1)).toBe('exists /a');
   });
 
   // Guards against CURATOR-42: a guaranteed delete is tried for ever after a refusal.
@@ -177,8 +196,9 @@ describe('guaranteed delete', () => {
     const deleting = settled(server, client.delete('/a', { guaranteed: true }));
     expect(await deleting).toBeInstanceOf(OperationTimeoutError);
     // Within 30 s: two attempts of the call, two in the background, then one each second.
-    expect(server.received.length).toBeGreaterThan(25);
-    expect(server.received.length).toBeLessThan(35);
+    const attempts = server.received.filter((request) => request === 'delete /a');
+    expect(attempts.length).toBeGreaterThan(25);
+    expect(attempts.length).toBeLessThan(35);
   });
 
   it('goes on after an abort', async () => {

@@ -1,30 +1,32 @@
 /** delete: removes a znode (Curator's `DeleteBuilder`). */
 
-import { joinPath } from 'zookeeper-protocol-ts';
-import { hasCode } from '../errors.ts';
+import { NO_SESSION } from 'zookeeper-protocol-ts';
+import { ConnectionLossError, hasCode } from '../errors.ts';
 import { isRefused, isTransient } from '../failure-table.ts';
-import type { SchemaViolationError } from '../schema/schema-set.ts';
-import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
+import type { Evidence } from '../resend/evidence.ts';
+import { type Finding, findOut, type LostWrite, NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
 import { checkOptions } from '../usage-warnings.ts';
 import { checkVersion } from '../zookeeper/arguments.ts';
-import { CALLER, type Caller } from '../zookeeper/call.ts';
+import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
+import { FATE } from './call-fate.ts';
+import { TreeDeletion } from './delete-tree.ts';
 import { CallModifiers } from './modifiers.ts';
-import { type OperationOptions, operationOptionNames } from './operation-options.ts';
+import { type OperationOptions, operationOptionNames, type RetryingCaller } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to delete a znode. */
 export interface DeleteOptions extends OperationOptions {
   /** The version that its data must have; −1, the default, for any. */
   readonly version?: number | undefined;
-  /** Delete what is below it first. */
+  /** Deletes what is below it too. Up to 1,000 znodes go in one transaction. For more, see {@link PartlyDeletedError}. */
   readonly children?: boolean | undefined;
-  /** Succeeds if the znode does not exist. */
+  /** Succeeds if the znode does not exist, also after a lost reply. */
   readonly quietly?: boolean | undefined;
   /**
    * If the call fails without a reply or is aborted, the client keeps trying in the background. It stops when the znode
-   * is gone, the server refuses (an `error` event) or the client closes. The call itself still rejects. Give a version
-   * if the path may be reused, or a late delete may remove another client's new znode.
+   * is gone, the server refuses (an `error` event) or the client closes. The call itself still rejects. A znode
+   * that may be a successor stays, with an `error` event.
    */
   readonly guaranteed?: boolean | undefined;
 }
@@ -36,101 +38,105 @@ const OPTIONS = operationOptionNames<keyof DeleteOptions>({
   guaranteed: 'flag',
 });
 
-/**
- * Deletes a znode. After a lost answer the retry may find it gone and reject with `NoNodeError`, unless `quietly` is
- * set.
- */
 export async function deleteZnode(scope: OperationScope, path: string, options: DeleteOptions): Promise<void> {
   checkOptions('delete(path, options)', options, OPTIONS);
-  const target = scope.namespace.toServer(path);
-  checkVersion(options.version);
+  const { quietly, guaranteed } = options;
+  const deletion = new Deletion(scope, path, options);
   scope.schemaSet?.checkDelete(path);
   try {
-    await scope.call((zk, caller) => deleteOnce(scope, zk, target, options, caller), options);
+    await scope.call((zk, caller) => deletion.attempt(zk, caller), options);
   } catch (error) {
-    if (options.quietly && hasCode(error, 'NO_NODE')) return;
+    if (quietly && hasCode(error, 'NO_NODE')) return;
     // A call that was bound to a session must not go on in the next.
     const isFinal = isRefused(error) ? !isTransient(error) : hasCode(error, 'SESSION_FAILED');
-    if (options.guaranteed && !isFinal) scope.guarantee((zk) => deleteLater(scope, zk, target, options));
-    throw error;
+    if (guaranteed && !isFinal) deletion.finishLater();
+    throw deletion.toOutcome(error);
   }
 }
 
-function deleteOnce(
-  scope: OperationScope,
-  zk: ZooKeeper,
-  path: string,
-  { version = -1, children = false }: DeleteOptions,
-  caller: Caller | undefined,
-): Promise<void> {
-  const deleted = zk.delete(path, { version, [CALLER]: caller });
-  if (!children) return deleted;
-  return deleted.catch(async (error: unknown) => {
-    if (!hasCode(error, 'NOT_EMPTY')) throw error;
-    if (scope.schemaSet?.schemas.some(({ canBeDeleted }) => canBeDeleted === false)) {
-      await checkTree(scope, zk, path, caller);
-    }
-    await deleteTree(scope, zk, path, version, caller);
-  });
-}
+/** One call, over its attempts and in the background. */
+class Deletion implements Write<void> {
+  readonly name = 'delete';
+  readonly path: string;
+  readonly #scope: OperationScope;
+  readonly #target: string;
+  readonly #version: number;
+  readonly #tree: TreeDeletion | undefined;
+  readonly #looks: boolean;
+  #isQuiet: boolean;
+  /** The latest request that got no reply. */
+  #lost: LostWrite | undefined;
 
-/** Repeats the delete in the background. The version still applies, and a missing znode counts as success. */
-async function deleteLater(scope: OperationScope, zk: ZooKeeper, path: string, options: DeleteOptions): Promise<void> {
-  try {
-    await deleteOnce(scope, zk, path, options, undefined);
-  } catch (error) {
-    if (!hasCode(error, 'NO_NODE')) throw error;
+  constructor(scope: OperationScope, path: string, options: DeleteOptions) {
+    this.#scope = scope;
+    this.path = path;
+    this.#target = scope.namespace.toServer(path);
+    this.#version = checkVersion(options.version);
+    this.#tree = options.children ? new TreeDeletion(scope, this.#target, this.#version) : undefined;
+    this.#looks = options[FATE] === undefined;
+    this.#isQuiet = options.quietly ?? false;
   }
-}
 
-/** @throws SchemaViolationError if the tree holds a znode that must not be deleted */
-async function checkTree(
-  scope: OperationScope,
-  zk: ZooKeeper,
-  path: string,
-  caller: Caller | undefined,
-): Promise<void> {
-  checkUnprotected(scope, path);
-  try {
-    const { children } = await zk.getChildren(path, { replyBytesMax: LONGEST_REPLY_BYTES, [CALLER]: caller });
-    for (const child of children) await checkTree(scope, zk, joinPath(path, child), caller);
-  } catch (error) {
-    if (!hasCode(error, 'NO_NODE')) throw error;
-  }
-}
-
-function checkUnprotected({ schemaSet, namespace }: OperationScope, path: string): void {
-  try {
-    schemaSet?.checkDelete(namespace.toUser(path));
-  } catch (error) {
-    // A znode without a schema is deleted with its parent, just as parents are created without one.
-    if (!hasCode<SchemaViolationError>(error, 'SCHEMA_VIOLATION') || error.schema !== undefined) throw error;
-  }
-}
-
-/**
- * Deletes the descendants and then the znode, and repeats while others add children. Ignores znodes that are already
- * gone.
- */
-async function deleteTree(
-  scope: OperationScope,
-  zk: ZooKeeper,
-  path: string,
-  version: number,
-  caller: Caller | undefined,
-): Promise<void> {
-  // A protected znode may have been created since the tree was checked.
-  checkUnprotected(scope, path);
-  for (;;) {
-    try {
-      const { children } = await zk.getChildren(path, { replyBytesMax: LONGEST_REPLY_BYTES, [CALLER]: caller });
-      for (const child of children) await deleteTree(scope, zk, joinPath(path, child), -1, caller);
-      await zk.delete(path, { version, [CALLER]: caller });
-      return;
-    } catch (error) {
-      if (hasCode(error, 'NO_NODE')) return;
+  attempt(zk: ZooKeeper, caller: RetryingCaller | undefined): Promise<void> {
+    const onUnanswered = () => {
+      this.#lost = { write: this, ...zk.loss };
+      caller?.lookFirst(this.#lost);
+    };
+    const options = {
+      version: this.#version,
+      [CALLER]: caller,
+      [ON_UNANSWERED]: this.#looks ? onUnanswered : undefined,
+    };
+    const deleted = zk.delete(this.#target, options);
+    const tree = this.#tree;
+    if (tree === undefined) return deleted;
+    return deleted.catch((error: unknown) => {
       if (!hasCode(error, 'NOT_EMPTY')) throw error;
-    }
+      return tree.attempt(zk, { [CALLER]: caller, [ON_UNANSWERED]: options[ON_UNANSWERED] });
+    });
+  }
+
+  /** A missing znode is no proof: another client may have deleted it first, and take that for its claim. */
+  async look(evidence: Evidence): Promise<Finding<void>> {
+    if (await evidence.lacks([{ kind: 'delete', path: this.#target }])) return NOT_APPLIED;
+    const isDone = this.#isQuiet && (await evidence.zk.exists(this.#target)) === undefined;
+    return isDone ? { kind: 'applied', result: undefined } : UNKNOWN;
+  }
+
+  /** The version still applies, and a missing znode counts as success. */
+  finishLater(): void {
+    // The call has said so already, and another look would find no more.
+    if (this.#lost?.finding?.kind === 'unknown') return;
+    this.#isQuiet = true;
+    this.#scope.guarantee(async (zk) => {
+      try {
+        const finding = await this.#lookLater(zk);
+        if (finding.kind === 'unknown') this.#scope.report(this.#successorStays());
+        if (finding.kind === 'not applied') await this.attempt(zk, undefined);
+      } catch (error) {
+        if (!hasCode(error, 'NO_NODE')) throw isTransient(error) ? error : this.toOutcome(error);
+      }
+    });
+  }
+
+  async #lookLater(zk: ZooKeeper): Promise<Finding> {
+    if (!this.#looks) return NOT_APPLIED;
+    if (this.#lost !== undefined) return (await findOut(zk, [this.#lost]))[0] ?? UNKNOWN;
+    // Nothing was sent. But our own ephemeral may have ended with its session, and another client may have taken its path.
+    const owner = (await zk.exists(this.#target))?.ephemeralOwner ?? NO_SESSION;
+    return owner === NO_SESSION || owner === zk.sessionId ? NOT_APPLIED : UNKNOWN;
+  }
+
+  #successorStays(): ConnectionLossError {
+    const { path } = this;
+    return new ConnectionLossError(
+      `a guaranteed delete leaves ${path}, because another client may have made it during the outage`,
+      { path },
+    );
+  }
+
+  toOutcome(error: unknown): unknown {
+    return this.#tree === undefined ? error : this.#tree.toOutcome(error);
   }
 }
 

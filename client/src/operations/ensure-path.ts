@@ -21,9 +21,8 @@ const OPTIONS = operationOptionNames<keyof EnsurePathOptions>({ acl: true });
 /** New znodes are persistent and empty; existing ones stay as they are. Safe to repeat. */
 export async function ensurePath(scope: OperationScope, path: string, options: EnsurePathOptions): Promise<void> {
   checkOptions('ensurePath(path, options)', options, OPTIONS);
-  const { acl } = options;
   const target = scope.namespace.toServer(path);
-  if (acl !== undefined) checkAcl(acl);
+  const acl = options.acl === undefined ? undefined : checkAcl(options.acl);
   const aclOf = (znode: string) => acl ?? aclFor(scope.aclProvider, znode);
   scope.schemaSet?.checkCreate({ path, data: EMPTY, acl: aclOf(target) }, CreateMode.PERSISTENT);
   await scope.call((zk, caller) => createPath(zk, target, { containers: false, aclOf, caller }), options);

@@ -14,6 +14,7 @@ import {
   isSequential,
   JuteReader,
   JuteWriter,
+  joinPath,
   KeeperState,
   type MultiOperation,
   type MultiResult,
@@ -382,6 +383,14 @@ export class FakeServer {
         };
         return { path: '', run };
       }
+      case OpCode.multi: {
+        const steps = operations.multi.request.read(reader);
+        const run = () => {
+          const results = this.#checkAndDelete(steps);
+          return (writer: JuteWriter) => operations.multi.response.write(writer, results);
+        };
+        return { path: '', run };
+      }
       case OpCode.setData:
         return decoded(operations.setData, ({ path, data, version }) => {
           this.#tree.setData(path, Buffer.from(data ?? []), version);
@@ -428,6 +437,23 @@ export class FakeServer {
       default:
         throw new Error(`the fake server does not know ${opCodeName(type)}`);
     }
+  }
+
+  /** A transaction of checks and deletes. */
+  #checkAndDelete(steps: readonly MultiOperation[]): MultiResult[] {
+    const gone = new Set<string>();
+    for (const { type, request } of steps) {
+      if (type !== OpCode.check && type !== OpCode.delete) throw new Error(`no ${opCodeName(type)} in a fake multi`);
+      const { path, version } = request;
+      this.#tree.read(path, version);
+      if (type === OpCode.check) continue;
+      if (this.#tree.childrenOf(path).some((name) => !gone.has(joinPath(path, name))))
+        throw new Refusal(ErrorCode.NOT_EMPTY);
+      gone.add(path);
+    }
+    for (const path of gone) this.#tree.delete(path);
+    if (gone.size === 0) this.#tree.skipZxid();
+    return steps.map(({ type }) => (type === OpCode.check ? { type } : { type: OpCode.delete }));
   }
 
   #readInMulti({ type, request: { path } }: MultiOperation): MultiResult {

@@ -89,6 +89,11 @@ export class FakeTree {
     this.#onChildChanged(EventType.NodeDeleted, path);
   }
 
+  /** For a transaction that changes nothing. */
+  skipZxid(): void {
+    this.#zxid++;
+  }
+
   deleteEphemerals(sessionId: SessionId): void {
     for (const [path, { stat }] of [...this.znodes]) if (stat.ephemeralOwner === sessionId) this.delete(path);
   }

@@ -83,7 +83,7 @@ describe('orSetData', () => {
       return undefined;
     };
     expect(await settled(server, client.create('/a', { data: 'x', orSetData: true }))).toBe('/a');
-    expect(server.received).toEqual(['create2 /a', 'setData /a', 'create2 /a']);
+    expect(server.received).toEqual(['create2 /a', 'exists /a', 'setData /a', 'create2 /a']);
   });
 
   it('is tried also when somebody else was faster behind the parents (CURATOR-719)', async () => {

@@ -1,3 +1,4 @@
+import type { LostWrite } from '../resend/lost-writes.ts';
 import { type OptionNames, optionNames } from '../usage-warnings.ts';
 import type { Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -28,5 +29,10 @@ export const operationOptionNames = <Name extends PropertyKey>(
 
 export const OPERATION_OPTIONS = operationOptionNames<keyof OperationOptions>({});
 
+export interface RetryingCaller extends Caller {
+  /** Makes the next attempt depend on what has become of this write. */
+  lookFirst(lost: LostWrite): void;
+}
+
 /** One attempt of an operation. It makes one request at a time, and names `caller` in each. */
-export type CallAttempt<T> = (zk: ZooKeeper, caller: Caller) => Promise<T>;
+export type CallAttempt<T> = (zk: ZooKeeper, caller: RetryingCaller) => Promise<T>;

@@ -51,6 +51,8 @@ export interface OperationScope {
    * closes.
    */
   guarantee(attempt: (zk: ZooKeeper) => Promise<void>): void;
+  /** Emits an `error` event. */
+  report(error: unknown): void;
 }
 
 /** A call of `addWatch` that a removal may overrule. Path and watcher are those that the session receives. */

@@ -1,9 +1,11 @@
 /** setACL: replaces a znode's ACL (Curator's `SetACLBuilder`). */
 
 import { type Acl, OPEN_ACL, type Stat } from 'zookeeper-protocol-ts';
+import { NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
 import { checkOptions } from '../usage-warnings.ts';
 import { checkAcl, checkVersion } from '../zookeeper/arguments.ts';
-import { CALLER } from '../zookeeper/call.ts';
+import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
+import { lookIfLost } from './lost-reply.ts';
 import { CallModifiers } from './modifiers.ts';
 import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
@@ -24,12 +26,24 @@ export async function setZnodeAcl(
   options: SetAclOptions,
 ): Promise<Stat> {
   checkOptions('setACL(path, acl, options)', options, OPTIONS);
-  const { version = -1 } = options;
   const target = scope.namespace.toServer(path);
-  checkVersion(version);
-  checkAcl(acl);
+  const version = checkVersion(options.version);
+  const entries = checkAcl(acl);
   scope.schemaSet?.checkWrite({ path, data: undefined, acl });
-  return await scope.call((zk, caller) => zk.setACL(target, acl, { version, [CALLER]: caller }), options);
+  const write: Write<never> = {
+    name: 'setACL',
+    path,
+    look: async (evidence) => ((await evidence.lacksSetAcl(target, version)) ? NOT_APPLIED : UNKNOWN),
+  };
+  return await scope.call(
+    (zk, caller) =>
+      zk.setACL(target, entries, {
+        version,
+        [CALLER]: caller,
+        [ON_UNANSWERED]: lookIfLost(zk, caller, write, options),
+      }),
+    options,
+  );
 }
 
 /** Fluent form of {@link SetAclOptions}; `forPath` runs it. */

@@ -1,22 +1,24 @@
 /** setData: replaces a znode's data (Curator's `SetDataBuilder`). */
 
 import type { Stat } from 'zookeeper-protocol-ts';
-import { type BadVersionError, hasCode } from '../errors.ts';
+import { hasCode } from '../errors.ts';
+import type { Evidence } from '../resend/evidence.ts';
+import { type Finding, NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
 import { checkOptions } from '../usage-warnings.ts';
-import { checkVersion } from '../zookeeper/arguments.ts';
-import { CALLER, type Caller } from '../zookeeper/call.ts';
-import { counterAfter } from '../zookeeper/counters.ts';
-import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
+import { checkNewData, checkVersion } from '../zookeeper/arguments.ts';
+import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
+import { ANY_VERSION, counterAfter } from '../zookeeper/counters.ts';
 import { toGiven, toStored } from './compression.ts';
+import { lookIfLost } from './lost-reply.ts';
 import { type NewDataOptions, SetDataModifiers } from './modifiers.ts';
-import { type OperationOptions, operationOptionNames } from './operation-options.ts';
+import { type CallAttempt, type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';
 
 /** How to replace a znode's data. */
 export interface SetDataOptions extends NewDataOptions, OperationOptions {
   /**
-   * Succeeds if the znode has the same data at the next version, so that a retry does not fail on its own first
-   * attempt. Success does not prove that this call wrote the data.
+   * Succeeds after a lost reply if the znode has this data. With a version, it succeeds whenever the znode has this data at
+   * the next version. Success then does not prove that this call wrote the data.
    */
   readonly idempotent?: boolean | undefined;
 }
@@ -27,10 +29,7 @@ const OPTIONS = operationOptionNames<keyof SetDataOptions>({
   idempotent: 'flag',
 });
 
-/**
- * Replaces a znode's data; never creates the znode. With a version, the retry after a lost answer may reject with
- * `BadVersionError` because of its own first attempt, unless `idempotent` is set.
- */
+/** Replaces a znode's data; never creates the znode. */
 export async function setZnodeData(
   scope: OperationScope,
   path: string,
@@ -38,34 +37,49 @@ export async function setZnodeData(
   options: SetDataOptions,
 ): Promise<Stat> {
   checkOptions('setData(path, data, options)', options, OPTIONS);
-  const { version = -1, compressed, idempotent = false } = options;
+  const { compressed, idempotent = false } = options;
   const target = scope.namespace.toServer(path);
-  checkVersion(version);
+  const version = checkVersion(options.version);
+  checkNewData(data);
   scope.schemaSet?.checkWrite({ path, data: toGiven(scope, data), acl: undefined });
   const stored = toStored(scope, path, { data, compressed });
   const bytes = stored instanceof Uint8Array ? stored : await stored;
-  const attempt = (zk: ZooKeeper, caller: Caller): Promise<Stat> => {
-    const written = zk.setData(target, bytes, { version, [CALLER]: caller });
+  const operation = { kind: 'setData', path: target, data: bytes, version } as const;
+  const write: Write<Stat> = {
+    name: 'setData',
+    path,
+    look: (evidence) => findSetData(evidence, operation, idempotent),
+  };
+  const attempt: CallAttempt<Stat> = (zk, caller) => {
+    const onUnanswered = lookIfLost(zk, caller, write, options);
+    const written = zk.setData(target, bytes, { version, [CALLER]: caller, [ON_UNANSWERED]: onUnanswered });
     if (!idempotent) return written;
-    return written.catch((error: unknown) => {
-      if (!hasCode<BadVersionError>(error, 'BAD_VERSION')) throw error;
-      return findWritten(zk, { path: target, bytes, version, caller }, error);
+    return written.catch(async (error: unknown) => {
+      if (!hasCode(error, 'BAD_VERSION')) throw error;
+      const found = await zk.getData(target, { [CALLER]: caller });
+      if (looksWritten(operation, found)) return found.stat;
+      throw error;
     });
   };
   return await scope.call(attempt, options, bytes.length);
 }
 
-/** @throws the refusal, if the znode does not look as if this setData had been applied */
-async function findWritten(
-  zk: ZooKeeper,
-  { path, bytes, version, caller }: { path: string; bytes: Uint8Array; version: number; caller: Caller | undefined },
-  refusal: BadVersionError,
-): Promise<Stat> {
-  const { data, stat } = await zk.getData(path, { [CALLER]: caller });
-  // The server's counter is a signed 32-bit number that wraps.
-  if (stat.version === counterAfter(version) && data.equals(bytes)) return stat;
-  throw refusal;
+interface SetData {
+  readonly kind: 'setData';
+  readonly path: string;
+  readonly data: Uint8Array;
+  readonly version: number;
 }
+
+/** What has become of a setData whose reply was lost. */
+export async function findSetData(evidence: Evidence, operation: SetData, idempotent: boolean): Promise<Finding<Stat>> {
+  if (await evidence.lacks([operation])) return NOT_APPLIED;
+  const found = idempotent ? await evidence.read(operation.path) : undefined;
+  return found !== undefined && looksWritten(operation, found) ? { kind: 'applied', result: found.stat } : UNKNOWN;
+}
+
+const looksWritten = ({ data, version }: SetData, found: { data: Buffer; stat: Stat }): boolean =>
+  (version === ANY_VERSION || found.stat.version === counterAfter(version)) && found.data.equals(data);
 
 /** Fluent form of {@link SetDataOptions}; `forPath` runs it. */
 export class SetDataBuilder extends SetDataModifiers<SetDataOptions> {
@@ -85,7 +99,7 @@ export class SetDataBuilder extends SetDataModifiers<SetDataOptions> {
   }
 
   /** Resolves to the znode's new `Stat`. Without data, the client's default data is written. */
-  forPath(path: string, data?: Uint8Array | string): Promise<Stat> {
-    return setZnodeData(this.#scope, path, data, this.options);
+  forPath(path: string, ...data: [data?: Uint8Array | string]): Promise<Stat> {
+    return setZnodeData(this.#scope, path, data.length === 0 ? this.#scope.defaultData : data[0], this.options);
   }
 }

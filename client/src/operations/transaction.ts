@@ -1,23 +1,22 @@
 /**
  * transaction: several writes and checks that are applied together, or not at all (Curator's `CuratorMultiTransaction`,
  * and `inTransaction()` for the fluent form).
- *
- * An attempt after a lost answer may be refused because of its own first attempt (`NodeExistsError`, `BadVersionError`,
- * `NoNodeError`). To learn the outcome, include a create with a unique name and look for that znode.
  */
 
 import { type Acl, isSequential, parentOf } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
-import { checkOptions, optionNames, warnOfMistake } from '../usage-warnings.ts';
-import { checkAcl, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
-import { CALLER, type Caller } from '../zookeeper/call.ts';
+import type { Write } from '../resend/lost-writes.ts';
+import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkAcl, checkNewData, checkTtl, checkVersion, toBytes, toOwnBytes } from '../zookeeper/arguments.ts';
+import { CALLER, type Caller, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { CREATOR } from '../zookeeper/ephemeral-writes.ts';
 import type { MultiOperation, MultiResult } from '../zookeeper/multi.ts';
 import { bytesOfOperations } from '../zookeeper/multi.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { aclFor } from './acl-provider.ts';
-import { toGiven, toStored } from './compression.ts';
+import { toGiven } from './compression.ts';
 import { toCreateMode } from './create.ts';
+import { findMissing, lookIfLost } from './lost-reply.ts';
 import {
   CreateModifiers,
   Modifiers,
@@ -44,22 +43,22 @@ const VERSION_OPTIONS = optionNames<'version'>({ version: true });
 /** The key under which an invalid operation carries its error. All copies of this package share it. */
 const MISTAKE = Symbol.for('curator-ts.mistake');
 
-/**
- * Defers a validation error, so that the transaction rejects and nothing throws synchronously. Also emits a warning, in
- * case the operation is never run.
- */
+/** Defers a validation error, so that the transaction rejects and nothing throws synchronously. */
 function checked<Options extends object>(call: string, options: Options, names: ReadonlySet<string>): Options {
   try {
     checkOptions(`op.${call}`, options, names);
     return options;
   } catch (error) {
-    warnOfMistake((error as Error).message);
     return { [MISTAKE]: error } as unknown as Options;
   }
 }
 
-/** V8 has no fast path for an object literal that adds properties after a spread. */
-const toOp = (options: object, op: TransactionOp): TransactionOp => Object.assign({}, options, op);
+/** It copies bytes, because the caller may fill its buffer again for the next operation. */
+function toOp(options: object, given: TransactionOp): TransactionOp {
+  // V8 has no fast path for an object literal that adds properties after a spread.
+  const op = Object.assign({}, options, given);
+  return 'data' in op && op.data instanceof Uint8Array ? Object.assign(op, { data: toOwnBytes(op.data) }) : op;
+}
 
 /** One operation of a transaction. Made by `client.op`. Paths are the user's. */
 export type TransactionOp =
@@ -80,14 +79,28 @@ export const transactionOp = {
   create: (path: string, options: TransactionCreateOptions = {}): TransactionOp =>
     toOp(checked('create(path, options)', options, CREATE_OPTIONS), { kind: 'create', path }),
   /** Without data, the client's default data is written. */
-  setData: (path: string, data?: Uint8Array | string, options: NewDataOptions = {}): TransactionOp =>
-    toOp(checked('setData(path, data, options)', options, SET_DATA_OPTIONS), { kind: 'setData', path, data }),
+  setData: (
+    path: string,
+    ...given: [data?: Uint8Array | string, options?: NewDataOptions | undefined]
+  ): TransactionOp => toSetData(path, given, given[1]),
   delete: (path: string, options: { readonly version?: number | undefined } = {}): TransactionOp =>
     toOp(checked('delete(path, options)', options, VERSION_OPTIONS), { kind: 'delete', path }),
   /** Fails the transaction unless the znode exists, and has this version if one is given. */
   check: (path: string, options: { readonly version?: number | undefined } = {}): TransactionOp =>
     toOp(checked('check(path, options)', options, VERSION_OPTIONS), { kind: 'check', path }),
 } as const;
+
+/** Only an operation without the property `data` writes the client's default data. */
+const toSetData = (
+  path: string,
+  given: readonly [data?: Uint8Array | string, ...unknown[]],
+  options: NewDataOptions = {},
+): TransactionOp =>
+  toOp(checked('setData(path, data, options)', options, SET_DATA_OPTIONS), {
+    kind: 'setData',
+    path,
+    ...(given.length > 0 && { data: given[0] }),
+  });
 
 /**
  * Applies all operations or none. Resolves to the result of each, in their order. Rejects with the error of the one
@@ -103,13 +116,29 @@ export async function runTransaction(
   if (!Array.isArray(ops)) throw new InvalidArgumentError('ops', 'not a list of operations');
   if (ops.length === 0) throw new InvalidArgumentError('ops', 'a transaction needs at least one operation');
   const multi: MultiOperation[] = [];
+  const compressing: (() => Promise<void>)[] = [];
   for (const [index, op] of ops.entries()) {
     if (typeof op === 'object' && op !== null && MISTAKE in op) throw op[MISTAKE];
     const operation = toMultiOperation(scope, op, `ops[${index}]`);
-    multi.push(operation instanceof Promise ? await operation : operation);
+    multi.push(operation);
+    if (!isCompressed(scope, op) || !('data' in operation)) continue;
+    const { path } = op;
+    compressing.push(async () => {
+      multi[index] = { ...operation, data: await scope.compression.provider.compress(path, toBytes(operation.data)) };
+    });
   }
+  // Only now, because the caller may change its list and its buffers during a wait.
+  for (const compress of compressing) await compress();
+  const write: Write<never> = {
+    name: 'a transaction',
+    path: undefined,
+    look: (evidence) => {
+      evidence.noteCreates(multi);
+      return findMissing(evidence, multi);
+    },
+  };
   const results = await scope.call(
-    (zk, caller) => multiInNamespace(scope, zk, multi, caller),
+    (zk, caller) => multiInNamespace(scope, zk, multi, caller, lookIfLost(zk, caller, write, options)),
     options,
     bytesOfOperations(multi),
   );
@@ -124,32 +153,33 @@ async function multiInNamespace(
   zk: ZooKeeper,
   multi: readonly MultiOperation[],
   caller: Caller,
+  onUnanswered: (() => void) | undefined,
 ): Promise<MultiResult[]> {
+  const options = { [CALLER]: caller, [ON_UNANSWERED]: onUnanswered };
   try {
-    return await zk.multi(multi, { [CALLER]: caller });
+    return await zk.multi(multi, options);
   } catch (error) {
     const failed = hasCode(error, 'NO_NODE') ? multi[error.operationCodes?.indexOf('NO_NODE') ?? -1] : undefined;
     if (failed?.kind !== 'create' || parentOf(failed.path) !== scope.namespace.root) throw error;
     await scope.restoreNamespace(zk, caller);
-    return await zk.multi(multi, { [CALLER]: caller });
+    return await zk.multi(multi, options);
   }
 }
 
-/** Resolves the server path and the bytes to write. Returns a promise only if the data is compressed. */
-function toMultiOperation(
-  scope: OperationScope,
-  op: TransactionOp,
-  at: string,
-): MultiOperation | Promise<MultiOperation> {
+const isCompressed = (scope: OperationScope, op: TransactionOp): boolean =>
+  ('compressed' in op ? op.compressed : undefined) ?? scope.compression.isDefault;
+
+/** Resolves the server path, and the bytes before any compression. */
+function toMultiOperation(scope: OperationScope, op: TransactionOp, at: string): MultiOperation {
   switch (op?.kind) {
     case 'create': {
       const mode = toCreateMode(op.mode);
       const path = scope.namespace.toServer(op.path, { sequential: isSequential(mode) });
-      const acl = op.acl ?? aclFor(scope.aclProvider, path);
-      checkAcl(acl, `${at}.acl`);
+      const acl = checkAcl(op.acl ?? aclFor(scope.aclProvider, path), `${at}.acl`);
       checkTtl(mode, op.ttlMs, `${at}.ttlMs`);
-      scope.schemaSet?.checkCreate({ path: op.path, data: toGiven(scope, op.data), acl }, mode);
-      return withBytes(toStored(scope, op.path, op), (data) => ({
+      const data = toGiven(scope, op.data);
+      scope.schemaSet?.checkCreate({ path: op.path, data, acl }, mode);
+      return {
         kind: 'create',
         path,
         mode,
@@ -157,13 +187,14 @@ function toMultiOperation(
         data,
         ttlMs: op.ttlMs,
         ...(CREATOR in op && { [CREATOR]: op[CREATOR] }),
-      }));
+      };
     }
     case 'setData': {
       const path = scope.namespace.toServer(op.path);
       checkVersion(op.version, `${at}.version`);
-      scope.schemaSet?.checkWrite({ path: op.path, data: toGiven(scope, op.data), acl: undefined });
-      return withBytes(toStored(scope, op.path, op), (data) => ({ kind: 'setData', path, data, version: op.version }));
+      const data = toGiven(scope, 'data' in op ? checkNewData(op.data, `${at}.data`) : undefined);
+      scope.schemaSet?.checkWrite({ path: op.path, data, acl: undefined });
+      return { kind: 'setData', path, data, version: op.version };
     }
     case 'delete':
     case 'check': {
@@ -176,12 +207,6 @@ function toMultiOperation(
       throw new InvalidArgumentError(`${at}.kind`, 'no operation that a transaction can hold');
   }
 }
-
-const withBytes = (
-  stored: Uint8Array | Promise<Uint8Array>,
-  toOperation: (data: Uint8Array) => MultiOperation,
-): MultiOperation | Promise<MultiOperation> =>
-  stored instanceof Uint8Array ? toOperation(stored) : stored.then(toOperation);
 
 /**
  * Fluent form:
@@ -265,8 +290,8 @@ export class TransactionSetDataBuilder extends SetDataModifiers<NewDataOptions> 
     this.#add = add;
   }
 
-  forPath(path: string, data?: Uint8Array | string): TransactionBuilder {
-    return this.#add(transactionOp.setData(path, data, this.options));
+  forPath(path: string, ...data: [data?: Uint8Array | string]): TransactionBuilder {
+    return this.#add(toSetData(path, data, this.options));
   }
 }
 

@@ -26,6 +26,8 @@ export interface Connected {
   readonly inFlight: ByteQueue<InFlight>;
   /** Whether reading has stopped, because too much waits for its delivery. */
   isPaused: boolean;
+  /** The server stops, and has said that it applies none of the requests without an answer. */
+  isFinished: boolean;
   /** When the pings without an answer were sent. */
   readonly pings: number[];
   /** Credentials without an answer, in the order in which they were sent. */

@@ -25,10 +25,7 @@ import { CREATOR } from './ephemeral-writes.ts';
 
 /** How a znode is created. */
 export interface CreateOptions {
-  /**
-   * Strings are sent as UTF-8. Empty by default. Bytes are not copied: they must not be changed before the call has
-   * settled.
-   */
+  /** Strings are sent as UTF-8. Empty by default. */
   readonly data?: Uint8Array | string | undefined;
   /** `CreateMode.PERSISTENT` by default. */
   readonly mode?: CreateMode | undefined;
@@ -80,12 +77,23 @@ export function toBytes(data: Uint8Array | string | undefined, argument = 'data'
   throw new InvalidArgumentError(argument, 'neither bytes nor a string');
 }
 
+/** A request is sent later, and the caller may have filled its buffer again by then. */
+export const toOwnBytes = (data: Uint8Array | string | undefined, argument = 'data'): Uint8Array =>
+  data instanceof Uint8Array && data.length > 0 ? Buffer.from(data) : toBytes(data, argument);
+
+/** For a write that replaces data. A value that is missing by mistake must not empty the znode. */
+export function checkNewData(data: Uint8Array | string | undefined, argument = 'data'): Uint8Array | string {
+  if (data !== undefined && data !== null) return data;
+  throw new InvalidArgumentError(argument, `${data} would empty the znode: pass '' if that is meant`);
+}
+
+/** Returns a copy, because the caller may change the list before it is sent. */
 export function checkAcl(acl: readonly Acl[], argument = 'acl'): readonly Acl[] {
   if (acl === OPEN_ACL) return acl;
   if (!Array.isArray(acl) || acl.length === 0)
     throw new InvalidArgumentError(argument, 'an ACL needs at least one entry');
   for (const [index, entry] of acl.entries()) checkAclEntry(entry, `${argument}[${index}]`);
-  return acl;
+  return acl.map(({ perms, id }) => ({ perms, id: { scheme: id.scheme, id: id.id } }));
 }
 
 function checkAclEntry(entry: Acl | undefined, argument: string): void {
@@ -156,6 +164,12 @@ export type WireCreate =
   | { readonly type: typeof OpCode.create2 | typeof OpCode.createContainer; readonly request: CreateRequest }
   | { readonly type: typeof OpCode.createTTL; readonly request: CreateTtlRequest };
 
+/** How paths and data get into a request. */
+export interface Wiring {
+  readonly chroot: Chroot;
+  readonly toData: typeof toBytes;
+}
+
 /**
  * The operation depends on the mode, as in ZooKeeper's Java client.
  * @param prefix of the arguments' names in messages
@@ -163,14 +177,14 @@ export type WireCreate =
 export function toWireCreate(
   path: string,
   { data, mode = CreateMode.PERSISTENT, acl = OPEN_ACL, ttlMs }: CreateOptions,
-  chroot: Chroot,
+  { chroot, toData }: Wiring,
   prefix = '',
 ): WireCreate {
   checkMode(mode, `${prefix}mode`);
   const sequential = isSequential(mode);
   const request: CreateRequest = {
     path: chroot.toServer(checkPath(path, `${prefix}path`, { sequential }), { sequential }),
-    data: toBytes(data, `${prefix}data`),
+    data: toData(data, `${prefix}data`),
     acl: checkAcl(acl, `${prefix}acl`),
     flags: mode,
   };

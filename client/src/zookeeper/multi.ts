@@ -10,7 +10,7 @@ import {
 } from 'zookeeper-protocol-ts';
 import { errorFromCode, InvalidArgumentError, MarshallingFailedError, type ZooKeeperError } from '../errors.ts';
 import type { Chroot } from '../session/chroot.ts';
-import { type CreateOptions, checkPath, checkVersion, toBytes, toWireCreate } from './arguments.ts';
+import { type CreateOptions, checkNewData, checkPath, checkVersion, toWireCreate, type Wiring } from './arguments.ts';
 import { createRefusal } from './create-refusal.ts';
 
 /** One operation of a multi. The meaning of the fields is that of the method of the same name. */
@@ -55,19 +55,33 @@ export type MultiReadResult =
 export const bytesOfOperations = (operations: readonly (MultiOperation | MultiReadOperation)[]): number =>
   operations.reduce((sum, each) => sum + each.path.length + (('data' in each && each.data?.length) || 0), 0);
 
+/**
+ * The most that the result of an operation takes in a reply. A create adds its path, and for a container or a znode with a
+ * time to live a stat. `frame` is the reply's header and the end of its results.
+ */
+export const REPLY_BYTES = { frame: 25, create: 24, stat: 68, setData: 77, delete: 13, check: 13 } as const;
+
+export const replyBytesOf = (operations: readonly WireOperation[]): number =>
+  operations.reduce<number>((sum, { type, request }) => {
+    if (type === OpCode.setData) return sum + REPLY_BYTES.setData;
+    if (type === OpCode.delete || type === OpCode.check) return sum + REPLY_BYTES.delete;
+    return sum + REPLY_BYTES.create + Buffer.byteLength(request.path) + (type === OpCode.create ? 0 : REPLY_BYTES.stat);
+  }, REPLY_BYTES.frame);
+
 /** @throws InvalidArgumentError naming the operation by its index */
-export function toWireOperation(operation: MultiOperation, index: number, chroot: Chroot): WireOperation {
+export function toWireOperation(operation: MultiOperation, index: number, wiring: Wiring): WireOperation {
+  const { chroot, toData } = wiring;
   const at = `operations[${index}]`;
   switch (operation?.kind) {
     case 'create': {
-      const create = toWireCreate(operation.path, operation, chroot, `${at}.`);
+      const create = toWireCreate(operation.path, operation, wiring, `${at}.`);
       // Never create2: leaders of 3.7.2, 3.8.2 and later log it as it came, and older members then skip the whole
       // multi.
       return create.type === OpCode.create2 ? { type: OpCode.create, request: create.request } : create;
     }
     case 'setData': {
       const path = chroot.toServer(checkPath(operation.path, `${at}.path`));
-      const data = toBytes(operation.data, `${at}.data`);
+      const data = toData(checkNewData(operation.data, `${at}.data`), `${at}.data`);
       return {
         type: OpCode.setData,
         request: { path, data, version: checkVersion(operation.version, `${at}.version`) },

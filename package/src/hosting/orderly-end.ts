@@ -1,6 +1,6 @@
 /**
  * Lets the hosts' threads answer the requests that they have begun, before their process ends. Other processes would
- * otherwise repeat writes that were applied.
+ * otherwise not know whether their writes were applied.
  */
 import { performance } from 'node:perf_hooks';
 import type { Worker } from 'node:worker_threads';

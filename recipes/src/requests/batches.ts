@@ -1,6 +1,6 @@
 /** The one way to split work into requests. Each fits the client's `frameBytesMax`, and so does the reply to a write. */
 import type { Acl, CuratorFramework } from 'zookeeper-client-ts';
-import { FRAME_LIMITS, type FrameLimits } from 'zookeeper-client-ts/internal';
+import { FRAME_LIMITS, type FrameLimits, REPLY_BYTES } from 'zookeeper-client-ts/internal';
 
 /** An operation of a transaction or a multiRead, as far as its size depends on it. */
 export interface SizedOp {
@@ -14,10 +14,10 @@ export interface SizedOp {
 /** What an operation takes besides path, data and ACL. The reply to a read can't be foreseen. */
 const ENVELOPE_BYTES = {
   // With the stat that a container gets.
-  create: { request: 25, reply: 92 },
-  setData: { request: 21, reply: 77 },
-  delete: { request: 17, reply: 13 },
-  check: { request: 17, reply: 13 },
+  create: { request: 25, reply: REPLY_BYTES.create + REPLY_BYTES.stat },
+  setData: { request: 21, reply: REPLY_BYTES.setData },
+  delete: { request: 17, reply: REPLY_BYTES.delete },
+  check: { request: 17, reply: REPLY_BYTES.check },
   getData: { request: 14, reply: 0 },
   getChildren: { request: 14, reply: 0 },
 };

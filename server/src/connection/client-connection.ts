@@ -21,6 +21,7 @@ import {
 } from 'zookeeper-protocol-ts';
 import {
   HISTORY_LOST,
+  NOTHING_MORE_APPLIED,
   type Notice,
   noticeRecord,
   OFFERS_CODE,
@@ -344,6 +345,16 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     this.#writeEvent(OFFERS_CODE, '', NO_ZXID, notice);
   }
 
+  /** @internal Once the server has answered all that it will apply. Other libraries would take it for an error. */
+  sayNothingMoreApplied(): void {
+    if (this.isClosed || !this.asksForPromise) return;
+    const writer = this.#borrowedWriter();
+    const frame = writer.startFrame();
+    writeHeader(writer, SpecialXid.ping, NO_ZXID, NOTHING_MORE_APPLIED);
+    this.#endFrame(writer, frame);
+    this.send();
+  }
+
   #writeEvent(type: number, path: string, zxid: Zxid | Stamp, notice: Notice | undefined): void {
     if (this.isClosed) return;
     const writer = this.#borrowedWriter();
@@ -598,7 +609,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
  */
 const endsBatch = (type: number): boolean => type === OpCode.getEphemerals || type === OpCode.multiRead;
 
-function writeHeader(writer: JuteWriter, xid: Xid, zxid: Zxid | Stamp, error: ErrorCode): void {
+function writeHeader(writer: JuteWriter, xid: Xid, zxid: Zxid | Stamp, error: number): void {
   const at = writer.reserve(HEADER_END - LENGTH_BYTES);
   const { view } = writer;
   view.setInt32(at, xid);

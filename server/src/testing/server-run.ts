@@ -1,6 +1,7 @@
 /** What `TestingServer` and the members of `TestingCluster` share: their defaults, and one run from start to stop. */
 import type { ServerConfig } from '../config/config.ts';
 import { DataFolders, type OpenFolders } from '../node/data-folders.ts';
+import { finishRequests } from '../node/finish-requests.ts';
 import { nodeGzip } from '../node/gzip.ts';
 import { withoutFailures } from '../node/run-log.ts';
 import { systemHash } from '../node/system-hash.ts';
@@ -81,6 +82,7 @@ export async function startServerRun(options: ServerRunOptions): Promise<ServerR
   const stop = async (): Promise<void> => {
     machine.resume();
     try {
+      if (!server.finish()) await finishRequests(server);
       await new Promise<void>((resolve, reject) => {
         server.close((error) => (error === null ? resolve() : reject(error)));
       });

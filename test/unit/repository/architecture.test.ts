@@ -115,6 +115,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'drain',
     'diagnostics tls',
     'zookeeper',
+    'resend',
     'ensemble exit operations',
     'cli connection gzip-compression-provider together',
     'watch',

@@ -28,6 +28,8 @@ export interface SessionRequest {
   readonly growing?: readonly MultiOperation[] | undefined;
   /** Present while somebody traces requests. */
   readonly trace?: RequestTrace | undefined;
+  /** For a multi: the most that its reply can have. It is not sent if that is too much, because it would be applied unseen. */
+  readonly writeReplyBytes?: number | undefined;
   /** Raises the session's limit for the reply to this request. */
   readonly replyBytesMax?: number | undefined;
   /** The caller has given up on it: it is not sent any more, and its reply is dropped. */
@@ -41,6 +43,8 @@ export interface SessionRequest {
    * @throws MarshallingError if the body can't be read. The connection is then dropped.
    */
   onReply(err: number, body: JuteReader): void;
+  /** Precedes the failure of a request that was sent, and that the server has certainly not applied. */
+  onUnread?(): void;
   onFailure(error: ZooKeeperError): void;
 }
 
