@@ -27,7 +27,7 @@ import {
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { BY_RECIPE, onAbort, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { BY_RECIPE, onAbort, REPEATABLE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions, checkTimeout, withinTime } from '../call/acquire-timeout.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
@@ -200,13 +200,14 @@ export class DistributedDoubleBarrier {
         ...BY_RECIPE,
         containers: true,
         idempotent: true,
+        ...REPEATABLE,
         storingStat: true,
         signal,
       });
       return { znode: new OwnedZnode(client, created, { id: '' }), czxid: created.stat.czxid, stale, listed: [] };
     } catch (error) {
       if (!hasCode(error, 'NODE_EXISTS')) throw error;
-      await client.delete(this.#memberPath, { quietly: true, signal });
+      await client.delete(this.#memberPath, { quietly: true, signal, ...REPEATABLE });
       return undefined;
     }
   }
@@ -251,7 +252,7 @@ export class DistributedDoubleBarrier {
   /** Applies the operations if our znode exists. Returns false, with nothing changed, on a conflict. */
   async #apply(ops: readonly TransactionOp[], signal: AbortSignal): Promise<boolean> {
     try {
-      await this.#client.transaction([this.#client.op.check(this.#memberPath), ...ops], { signal });
+      await this.#client.transaction([this.#client.op.check(this.#memberPath), ...ops], { signal, ...REPEATABLE });
       return true;
     } catch (error) {
       const hasChanged = hasCode(error, 'NO_NODE', 'NODE_EXISTS', 'BAD_VERSION');

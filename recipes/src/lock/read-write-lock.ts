@@ -10,7 +10,7 @@
  *   (CURATOR-621), in a transaction that checks the write znode. An upgrade would deadlock, so it is refused at once.
  */
 import { CreateMode, type CuratorFramework, hasCode, joinPath, nameOf, ZooKeeperError } from 'zookeeper-client-ts';
-import { BY_RECIPE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { BY_RECIPE, REPEATABLE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { Line } from '../ownership/line.ts';
@@ -104,7 +104,7 @@ export class InterProcessReadWriteLock {
       data: this.#data ?? this.#client.lockData,
     });
     try {
-      await writing.transaction([create], { signal }).catch((error: unknown) => {
+      await writing.transaction([create], { signal, ...REPEATABLE }).catch((error: unknown) => {
         // An earlier attempt created it, and its reply was lost.
         if (!hasCode(error, 'NODE_EXISTS')) throw error;
       });

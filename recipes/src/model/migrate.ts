@@ -23,6 +23,7 @@ import {
   nameOfKind,
   onAbort,
   publishCaught,
+  REPEATABLE,
   shareClasses,
   unlessAborted,
 } from 'zookeeper-client-ts/internal';
@@ -188,7 +189,7 @@ class Migration {
         if (!Array.isArray(ops))
           throw new TypeError(`it must return a list of operations, such as [], not ${nameOfKind(ops)}`);
         try {
-          await held.transaction([recording, ...ops], { signal });
+          await held.transaction([recording, ...ops], { signal, ...REPEATABLE });
         } catch (error) {
           if (!isConflict(error)) throw error;
           // After a lost reply, the transaction is refused by its own first attempt.

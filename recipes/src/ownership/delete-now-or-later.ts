@@ -1,8 +1,8 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { bookkeeping, isSessionOver, isTransient, ONE_ATTEMPT } from 'zookeeper-client-ts/internal';
+import { bookkeeping, isSessionOver, isTransient, ONE_ATTEMPT, REPEATABLE } from 'zookeeper-client-ts/internal';
 
 /** The caller does not wait through an outage: the client finishes the deletion in the background. */
-const NOW_OR_LATER = { guaranteed: true, quietly: true, [ONE_ATTEMPT]: true };
+const NOW_OR_LATER = { guaranteed: true, quietly: true, [ONE_ATTEMPT]: true, ...REPEATABLE };
 
 /**
  * Deletes an ephemeral znode whose name only we use. While disconnected, resolves at once and deletes it after the

@@ -16,7 +16,7 @@ export const isPausedAt = async (client: CuratorFramework, path: string, signal:
 /** @throws NoNodeError if there is no schedule */
 export async function pause(client: CuratorFramework, path: string, signal: AbortSignal): Promise<void> {
   try {
-    await client.create(childOf(path, PAUSED), { ...PLAIN, data: '', signal });
+    await client.create(childOf(path, PAUSED), { ...PLAIN, data: '', idempotent: true, signal });
   } catch (error) {
     if (!hasCode(error, 'NODE_EXISTS')) throw hasCode(error, 'NO_NODE') ? noSchedule(path) : error;
   }

@@ -1,5 +1,6 @@
 /** One instance's reads and writes of the head and the members. It sends requests only after an event or a reconnect. */
 import { type CuratorFramework, hasCode, type Stat } from 'zookeeper-client-ts';
+import { REPEATABLE } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { HEAD, keysPathOf, LAYOUT_VERSION, membersPathOf, versionOf } from './layout.ts';
@@ -48,7 +49,7 @@ export class Roster {
   /** Tells all instances to plan now, unless somebody has written to the head since it was read. */
   async touchHead({ version }: Stat): Promise<void> {
     try {
-      await this.#client.setData(this.#path, HEAD, { ...PLAIN, version, signal: this.#options.signal });
+      await this.#client.setData(this.#path, HEAD, { ...PLAIN, version, signal: this.#options.signal, ...REPEATABLE });
     } catch (error) {
       if (!hasCode(error, 'BAD_VERSION', 'NO_NODE')) throw error;
     }

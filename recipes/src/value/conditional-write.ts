@@ -36,7 +36,7 @@ import {
   ZooKeeperError,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { ANY_VERSION, FATE, newFate, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { ANY_VERSION, FATE, newFate, REPEATABLE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { GateClosed } from './contest.ts';
 import { isEphemeral, lineOf, MARK } from './line-names.ts';
@@ -129,7 +129,7 @@ async function writeMarked(client: CuratorFramework, path: string, write: Condit
   const { sessionId } = client;
   let isApplied = false;
   try {
-    await client.create(pin, { ...MARK, signal }).catch((error: unknown) => {
+    await client.create(pin, { ...MARK, signal, ...REPEATABLE }).catch((error: unknown) => {
       // The read notices a missing znode. An existing pin is from our own first attempt.
       if (!hasCode(error, 'NO_NODE', 'NODE_EXISTS')) throw error;
     });

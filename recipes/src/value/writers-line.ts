@@ -13,7 +13,7 @@
  * - A refusal or an outage in the line is not an error. The write goes ahead, and meets its own errors.
  */
 import { type CuratorFramework, hasCode, isZooKeeperError, joinPath, type Stat, type Zxid } from 'zookeeper-client-ts';
-import { ONE_ATTEMPT, onAbort } from 'zookeeper-client-ts/internal';
+import { ONE_ATTEMPT, onAbort, REPEATABLE } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { childrenOf } from '../requests/listing.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
@@ -66,7 +66,7 @@ export async function waitForTurn(
   const place = { gate: line.gate, ticket: joinPath(line.folder, ticket), turnMs };
   try {
     // A writer that may not create a ticket still waits for those before it.
-    await unlessFailed(client.create(place.ticket, { ...MARK, signal }), signal);
+    await unlessFailed(client.create(place.ticket, { ...MARK, signal, ...REPEATABLE }), signal);
     await waitBehind(client, line, ticket, signal);
   } catch (error) {
     discard(client, place.ticket);
@@ -74,7 +74,7 @@ export async function waitForTurn(
   }
   try {
     // If the gate exists, a writer whose turn is over has left it.
-    await unlessFailed(client.create(place.gate, { ...MARK, signal }), signal);
+    await unlessFailed(client.create(place.gate, { ...MARK, signal, ...REPEATABLE }), signal);
   } catch (error) {
     leave(client, place);
     throw error;

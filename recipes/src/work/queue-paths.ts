@@ -1,6 +1,6 @@
 /** Creates the paths of Curator's queues, by their option `keepPaths`. */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { warnOfMistake } from 'zookeeper-client-ts/internal';
+import { REPEATABLE, warnOfMistake } from 'zookeeper-client-ts/internal';
 
 /** Creates the path if it is missing: as a container, or persistent as Curator does. New parents are always containers. */
 export async function createQueuePath(
@@ -12,9 +12,11 @@ export async function createQueuePath(
   if (!keepPaths) return await client.createContainers(path, { signal });
   // An existing path needs no right to create.
   if ((await client.checkExists(path, { signal })) !== undefined) return;
-  await client.create(path, { data: '', compressed: false, containers: true, signal }).catch((error: unknown) => {
-    if (!hasCode(error, 'NODE_EXISTS')) throw error;
-  });
+  await client
+    .create(path, { data: '', compressed: false, containers: true, signal, ...REPEATABLE })
+    .catch((error: unknown) => {
+      if (!hasCode(error, 'NODE_EXISTS')) throw error;
+    });
 }
 
 let hasWarned = false;

@@ -6,7 +6,7 @@ import { takeTurn } from '../waiting/take-turn.ts';
 export function setFlag(client: CuratorFramework, path: string, isSet: boolean, signal: AbortSignal): Promise<void> {
   const write = async (): Promise<void> => {
     try {
-      if (isSet) await client.create(path, { containers: true, signal });
+      if (isSet) await client.create(path, { containers: true, idempotent: true, signal });
       else await client.delete(path, { quietly: true, signal });
     } catch (error) {
       if (!hasCode(error, 'NODE_EXISTS')) throw error;

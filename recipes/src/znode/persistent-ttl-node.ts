@@ -17,6 +17,7 @@ import {
   Listenable,
   type ListenerOf,
   optionNames,
+  REPEATABLE,
   removable,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
@@ -145,7 +146,7 @@ export class PersistentTtlNode<T = Uint8Array> extends Listenable<PersistentNode
     if (this.#node.actualPath === undefined) return SLEEP;
     const { signal } = this.#closing;
     try {
-      await this.#client.setData(this.#childPath, this.#client.defaultData, { signal });
+      await this.#client.setData(this.#childPath, this.#client.defaultData, { signal, ...REPEATABLE });
     } catch (error) {
       if (!hasCode(error, 'NO_NODE')) throw error;
       const create = this.#client.create().withMode(CreateMode.PERSISTENT_WITH_TTL).withTtl(this.#ttlMs);

@@ -6,7 +6,7 @@
  */
 
 import { type CuratorFramework, hasCode, joinPath, type Watcher } from 'zookeeper-client-ts';
-import { bookkeeping } from 'zookeeper-client-ts/internal';
+import { bookkeeping, REPEATABLE } from 'zookeeper-client-ts/internal';
 import { childrenOf, listExisting } from '../../requests/listing.ts';
 
 export class UnreadableItems {
@@ -24,6 +24,7 @@ export class UnreadableItems {
         data: '',
         compressed: false,
         containers: true,
+        ...REPEATABLE,
       });
     } catch (error) {
       // Another consumer has marked the item, or we may not create the folder. An unmarked item counts against the
@@ -59,7 +60,9 @@ export class UnreadableItems {
   /** Deletes the marks whose items are gone. */
   async prune(marked: ReadonlySet<string>, items: Pick<ReadonlySet<string>, 'has'>): Promise<void> {
     const gone = [...marked].filter((name) => !items.has(name));
-    await Promise.all(gone.map((name) => this.#client.delete(joinPath(this.#folder, name), { quietly: true })));
+    await Promise.all(
+      gone.map((name) => this.#client.delete(joinPath(this.#folder, name), { quietly: true, ...REPEATABLE })),
+    );
   }
 
   get folder(): string {

@@ -8,7 +8,7 @@
  * So consumers have nothing extra to delete, and a crash leaves nothing behind.
  */
 import { type CuratorFramework, hasCode, joinPath, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
-import { atExactVersion, shareClasses } from 'zookeeper-client-ts/internal';
+import { atExactVersion, REPEATABLE, shareClasses } from 'zookeeper-client-ts/internal';
 import { Contest, GateClosed } from '../../value/contest.ts';
 import { Backoff } from '../../waiting/conflict-backoff.ts';
 import { pause } from '../../waiting/pause.ts';
@@ -146,7 +146,7 @@ export class UniqueIds {
       if (stat?.numChildren && !hasTurn) throw new GateClosed();
       if (stat !== undefined) return stat.version;
       try {
-        await this.#client.create(this.#versionPath, { data: '', compressed: false, containers: true });
+        await this.#client.create(this.#versionPath, { data: '', compressed: false, containers: true, ...REPEATABLE });
       } catch (error) {
         if (!hasCode(error, 'NODE_EXISTS')) throw error;
       }
