@@ -130,13 +130,10 @@ class Program {
   readonly #problems: string[] = [];
   readonly #run: ClientWorld;
   readonly #marks: Marks;
-  /** Calls are tried again: a refusal may be that of a second attempt, which met the first. */
-  readonly #isRetried: boolean;
 
-  constructor(run: ClientWorld, { marks, isRetried }: { marks: Marks; isRetried: boolean }) {
+  constructor(run: ClientWorld, marks: Marks) {
     this.#run = run;
     this.#marks = marks;
-    this.#isRetried = isRetried;
   }
 
   async run(): Promise<Report> {
@@ -222,8 +219,7 @@ class Program {
       case 'resolved':
         return this.#check(isDone, `${what} was resolved, and has not happened`);
       case 'refused':
-        if (isDone) this.#mark('refused to the second attempt, done by the first');
-        return this.#check(isDone && this.#isRetried, `${what} was refused (${outcome.error}); it is done: ${isDone}`);
+        return this.#check(false, `${what} was refused (${outcome.error}); it is done: ${isDone}`);
       case 'unknown':
         return this.#mark(isDone ? 'unknown, and done' : 'unknown, and not done');
     }
@@ -267,7 +263,7 @@ const range = (direction: Direction, first: number, last: number): Pick<MessageF
 
 const runProgram = (mode: keyof typeof RETRIES, faults: readonly MessageFault[], marks: Marks): Promise<Report> => {
   const run = new ClientWorld({ retry: RETRIES[mode](), faults });
-  return new Program(run, { marks, isRetried: mode === 'retried' }).run();
+  return new Program(run, marks).run();
 };
 
 const draws = new Draws(1, 'second faults');
@@ -293,7 +289,7 @@ const MET = {
     'the same session on another connection',
   ],
   'single-shot': ['a protected create that failed left nothing', 'unknown, and done', 'unknown, and not done'],
-  retried: ['refused to the second attempt, done by the first'],
+  retried: ['unknown, and done'],
 } as const;
 
 describe.each(['single-shot', 'retried'] as const)('a client whose calls are %s', (mode) => {

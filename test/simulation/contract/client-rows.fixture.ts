@@ -11,7 +11,17 @@ import {
   ZooKeeper,
 } from 'zookeeper-client-ts';
 import { states, watch } from 'zookeeper-client-ts/rx';
-import { absent, bookkeeping, built, type Kind, loop, request, sessionRequest, subscription } from './kinds.fixture.ts';
+import {
+  absent,
+  bookkeeping,
+  built,
+  type Kind,
+  lookedUp,
+  loop,
+  request,
+  sessionRequest,
+  subscription,
+} from './kinds.fixture.ts';
 import {
   and,
   type Call,
@@ -53,9 +63,6 @@ const signalled = <Builder extends { withSignal(signal: AbortSignal): Builder }>
   { signal }: Options,
 ) => (signal === undefined ? builder : builder.withSignal(signal));
 
-/** A request that is sent again may be refused because the first one was applied. */
-const resent = (kind: Kind, code: string): Kind => ({ ...kind, outage: ['result', code], expiry: ['result', code] });
-
 /** A single server refuses every reconfiguration. That answer is the result. */
 const refusal = (error: unknown) => {
   if (!hasCode(error, 'UNIMPLEMENTED', 'RECONFIG_DISABLED')) throw error;
@@ -74,7 +81,7 @@ const framework = {
 
 const operations = rowsOf<CuratorFramework>(framework, {
   'CuratorFramework.create': {
-    kind: resent(request, 'NODE_EXISTS'),
+    kind: lookedUp(request),
     call: (client, options) => client.create(NEW, options),
     opposite: (client) => client.delete(NEW),
     ...creating,
@@ -90,7 +97,7 @@ const operations = rowsOf<CuratorFramework>(framework, {
     applied: (stage) => stage.childrenAt(NEW).length,
   },
   'CuratorFramework.delete': {
-    kind: resent(request, 'NO_NODE'),
+    kind: lookedUp(request),
     call: (client, options) => client.delete(PATH, options),
     opposite: (client) => client.create(PATH),
     ...deleting,
@@ -101,13 +108,13 @@ const operations = rowsOf<CuratorFramework>(framework, {
     applied: (stage) => !stage.has('/a'),
   },
   'CuratorFramework.setData': {
-    kind: request,
+    kind: lookedUp(request),
     call: (client, options) => client.setData(PATH, 'newer', options),
     opposite: (client) => client.setData(PATH, 'old'),
     ...writing,
   },
   'CuratorFramework.transaction': {
-    kind: resent(request, 'NODE_EXISTS'),
+    kind: lookedUp(request),
     call: (client, options) => client.transaction([client.op.create(NEW)], options),
     opposite: (client) => client.delete(NEW),
     ...creating,
@@ -137,7 +144,7 @@ const operations = rowsOf<CuratorFramework>(framework, {
     gives: { acl: OPEN_ACL },
   },
   'CuratorFramework.setACL': {
-    kind: request,
+    kind: lookedUp(request),
     call: (client, options) => client.setACL(PATH, OPEN_ACL, options),
     ...locking,
   },
@@ -192,17 +199,17 @@ const operations = rowsOf<CuratorFramework>(framework, {
   },
 
   'CreateBuilder.forPath': {
-    kind: resent(built, 'NODE_EXISTS'),
+    kind: lookedUp(built),
     call: (client, options) => signalled(client.create(), options).forPath(NEW),
     ...creating,
   },
   'DeleteBuilder.forPath': {
-    kind: resent(built, 'NO_NODE'),
+    kind: lookedUp(built),
     call: (client, options) => signalled(client.delete(), options).forPath(PATH),
     ...deleting,
   },
   'SetDataBuilder.forPath': {
-    kind: built,
+    kind: lookedUp(built),
     call: (client, options) => signalled(client.setData(), options).forPath(PATH, 'newer'),
     ...writing,
   },
@@ -227,7 +234,7 @@ const operations = rowsOf<CuratorFramework>(framework, {
     gives: OPEN_ACL,
   },
   'SetAclBuilder.forPath': {
-    kind: built,
+    kind: lookedUp(built),
     call: (client, options) => signalled(client.setACL().withACL(OPEN_ACL), options).forPath(PATH),
     ...locking,
   },
@@ -246,7 +253,7 @@ const operations = rowsOf<CuratorFramework>(framework, {
     ...watching,
   },
   'TransactionBuilder.commit': {
-    kind: resent(request, 'NODE_EXISTS'),
+    kind: lookedUp(request),
     call: (client, options) => client.transaction().create().forPath(NEW).commit(options),
     ...creating,
     gives: [{ path: NEW }],

@@ -24,6 +24,8 @@ export interface Clauses {
 }
 
 export interface Kind extends Clauses {
+  /** The outcomes of an outage that takes the reply to an applied write. Default: those of `outage`. */
+  readonly lostReply?: readonly Outcome[];
   /** Without a connection the call settles within this time. Default: it may wait for one. */
   readonly offlineMsMax?: number;
   /** With `timeoutMs: 0` the call waits for nobody else, and settles within this time. */
@@ -63,6 +65,13 @@ export const recipeRequest: Kind = {
 
 /** A request that needs nothing of its recipe but the path. */
 export const query: Kind = { ...request, recipeClosed: RESULT };
+
+/** A program's own write. It is sent again if it was not applied, and never refused because of its first attempt. */
+export const lookedUp = (kind: Kind): Kind => ({
+  ...kind,
+  lostReply: ['result', 'CONNECTION_LOSS'],
+  expiry: ['result', 'CONNECTION_LOSS'],
+});
 
 /** A write that is never applied twice. Across sessions its outcome may be unknown. */
 export const once = (kind: Kind): Kind => ({

@@ -1,6 +1,7 @@
 /** Each check of the contract fails for a call that is made to break it. */
 // @module-tag long
 import { expect, it } from 'vitest';
+import { REPEATABLE } from 'zookeeper-client-ts/internal';
 import { InterProcessMutex } from 'zookeeper-recipes-ts';
 import { request, wait } from './kinds.fixture.ts';
 import { PATH, rowsOf } from './row.fixture.ts';
@@ -51,7 +52,7 @@ it.each([
     'took effect 2 times',
     'a reconnect, a lost reply',
     {
-      call: async (client) => void (await client.create('/n-', { mode: 'PERSISTENT_SEQUENTIAL' })),
+      call: async (client) => void (await client.create('/n-', { mode: 'PERSISTENT_SEQUENTIAL', ...REPEATABLE })),
       applied: (stage) => stage.childrenAt('/').filter((name) => name.startsWith('n-')).length,
     },
   ],

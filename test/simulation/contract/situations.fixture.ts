@@ -215,7 +215,7 @@ export const SITUATIONS: readonly Situation[] = [
   }),
   ...at([lostReply, silent], 'a reconnect', 'outage', async (cell, allowed, moment) => {
     await moment.begin(cell);
-    await cell.expect(allowed, RECOVERY_MS);
+    await cell.expect(cell.row.kind.lostReply ?? allowed, RECOVERY_MS);
   }),
   ...at([offline, waiting, lostReply], 'expiry', 'expiry', async (cell, allowed, moment) => {
     cell.hasEnded = true;

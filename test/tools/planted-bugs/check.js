@@ -21,13 +21,13 @@ const CHECKER = /\b([A-E]\d|LIVENESS|[A-Z]{3,}-\d|[HJPR]-[A-Z]+)\b(?=:)/;
 /** Enough for the slowest test on a busy machine. */
 const TIMEOUT_MS = 30 * 60_000;
 
-/** @param {'server' | 'recipes'} area */
+/** @param {'server' | 'client' | 'recipes'} area */
 const readPlantedBugs = (area) =>
   JSON.parse(readFileSync(join(root, `test/tools/planted-bugs/${area}.json`), 'utf8')).rows;
 
 /** @returns whether all were caught */
 export async function checkPlantedBugs({ only = '', seed = 1, jobs = availableParallelism() } = {}) {
-  const rows = ['server', 'recipes'].flatMap(readPlantedBugs);
+  const rows = ['server', 'client', 'recipes'].flatMap(readPlantedBugs);
   const words = only.toLowerCase().split('|');
   const open = rows.filter((row) => words.some((word) => JSON.stringify(row).toLowerCase().includes(word)));
   const trees = Array.from({ length: Math.min(jobs, open.length) }, copyTree);
