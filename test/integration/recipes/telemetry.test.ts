@@ -1,7 +1,8 @@
 /** The adapters for prom-client and OpenTelemetry, with the real libraries. */
 import { channel } from 'node:diagnostics_channel';
 import { readFileSync } from 'node:fs';
-import { SpanStatusCode } from '@opentelemetry/api';
+import { createRequire } from 'node:module';
+import { SpanStatusCode, trace } from '@opentelemetry/api';
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import * as conventions from '@opentelemetry/semantic-conventions';
@@ -416,4 +417,23 @@ it.each([
   ['meterProvider', collectIntoMeter],
 ])('a wrong %s is refused by name', (name, collect) => {
   expect(() => collect({ [name]: 'text' })).toThrow(`${name}: `);
+});
+
+it('spans and metrics reach the global providers that come later, and through another copy of the API', async () => {
+  const required = createRequire(import.meta.url)('@opentelemetry/api');
+  expect(required.trace).not.toBe(trace);
+  for (const stop of [collectSpans(), collectIntoMeter()]) onTestFinished(stop);
+  const { client, mutex } = await started();
+  await mutex.acquire();
+  const exporter = new InMemorySpanExporter();
+  const { meterProvider, points } = withMeter();
+  required.trace.setGlobalTracerProvider(
+    new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }),
+  );
+  required.metrics.setGlobalMeterProvider(meterProvider);
+  for (const api of [required.trace, required.metrics]) onTestFinished(() => api.disable());
+  await client.create('/late');
+  expect(exporter.getFinishedSpans().map(({ attributes }) => attributes['zookeeper.path'])).toContain('/late');
+  expect(await points('db.client.operation.duration')).not.toHaveLength(0);
+  expect(await points('zookeeper.lock.held')).toMatchObject([{ attributes: { 'zookeeper.path': '/lock' } }]);
 });
