@@ -64,14 +64,16 @@ export abstract class Listenable<Events extends EventArgumentsOf<Events>> {
     return remove;
   }
 
-  /** Removes a listener of `on` or `once`. If it was added several times, this undoes the last of them. */
-  off<Name extends PropertyKey>(name: EventName<Events, Name>, listener: ListenerOf<Events, Name>): void {
+  /** Removes a listener of `on` or `once`, and returns this. If it was added several times, this undoes the last of them. */
+  off<Name extends PropertyKey>(name: EventName<Events, Name>, listener: ListenerOf<Events, Name>): this {
     this.#off(name, listener);
+    return this;
   }
 
   /** Another name of `off`. */
-  removeListener<Name extends PropertyKey>(name: EventName<Events, Name>, listener: ListenerOf<Events, Name>): void {
+  removeListener<Name extends PropertyKey>(name: EventName<Events, Name>, listener: ListenerOf<Events, Name>): this {
     this.#off(name, listener);
+    return this;
   }
 
   #on(name: PropertyKey, listener: unknown): () => void {
