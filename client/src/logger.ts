@@ -3,7 +3,7 @@
  * attempt, retry and reason in between is at the level `debug` (CURATOR-272, CURATOR-313, CURATOR-72).
  */
 import setUpDebug from 'debug/src/common.js';
-import { printable } from 'zookeeper-protocol-ts/internal';
+import { printable, surviveFailedOutput } from 'zookeeper-protocol-ts/internal';
 import { publishCaught } from './channels/story-channels.ts';
 import { checkMethods } from './check-methods.ts';
 import { describeFailure, messageOf, readFailure } from './failure.ts';
@@ -66,6 +66,7 @@ export function log(logger: Logger, level: LogLevel, text: string, fields: LogFi
   } catch (error) {
     onLoggerError(error, line);
   }
+  surviveFailedOutput();
 }
 
 /** Lines are written in the middle of state changes, which a broken logger must not interrupt. */
@@ -126,6 +127,12 @@ const toLogger = (write: Required<Logger>['logWithFields'], isLevelEnabled: (lev
   isLevelEnabled,
 });
 
+/** Writes to the standard error output. If that fails, the line is dropped. */
+export function printLine(line: string): void {
+  process.stderr.write(`${line}\n`);
+  surviveFailedOutput();
+}
+
 /**
  * The package `debug` without its part for terminals, which esbuild can't bundle into an ES module.
  * Each copy of the package has a switch of its own; `enable()` sets the environment's `DEBUG` in all of them.
@@ -136,7 +143,7 @@ const createDebug = setUpDebug({
   useColors: () => false,
   colors: [0],
   formatArgs([, line]) {
-    process.stderr.write(`${new Date().toISOString()} ${this.namespace} ${line}\n`);
+    printLine(`${new Date().toISOString()} ${this.namespace} ${line}`);
   },
   log: () => undefined,
 });
@@ -170,7 +177,7 @@ export function debugLogger(
       if (isSelected()) return write('%s', line);
       if (!shownLevels.includes(level) || (line === shown[LATEST] && !repeats)) return;
       shown[LATEST] = line;
-      process.stderr.write(`${namespace} ${line}\n`);
+      printLine(`${namespace} ${line}`);
     },
     (level) => shownLevels.includes(level) || isSelected(),
   );

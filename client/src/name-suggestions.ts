@@ -2,7 +2,7 @@ import { areSimilar } from 'zookeeper-protocol-ts/internal';
 
 /**
  * The names that other clients use for our options and events: Curator's builders, `node-zookeeper-client`, `zookeeper`
- * and kazoo. The warning about an unknown name uses them to suggest ours: the first key that the call knows.
+ * and kazoo. The error for an unknown name uses them to suggest ours: the first key that the call knows.
  */
 const FOREIGN_NAMES: Readonly<Record<string, string>> = {
   sessionTimeoutMs: 'timeout',

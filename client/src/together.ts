@@ -31,8 +31,8 @@ export interface NewChild {
   /** What follows `_c_<id>-`. */
   readonly name: string;
   readonly data: Uint8Array | string | undefined;
-  /** Default: `recipe`. */
-  readonly creator?: 'recipe' | 'shards' | undefined;
+  /** Its znodes leave room in the session for others. */
+  readonly creator?: 'shards' | undefined;
 }
 
 export interface CreatedTogether {
@@ -62,7 +62,7 @@ export class Together {
   async create(children: readonly NewChild[]): Promise<CreatedTogether> {
     const scope = this.#scope;
     const creates: Create[] = [];
-    for (const { folder, makesFolder, id, name, data, creator = 'recipe' } of children) {
+    for (const { folder, makesFolder, id, name, data, creator } of children) {
       const parent = scope.namespace.toServer(folder);
       if (makesFolder) creates.push(this.#toFolder(parent));
       const given = `${folder}/${name}`;

@@ -29,15 +29,39 @@ describe('options', () => {
     ['spinDelay', 'did you mean retry?'],
     ['ephemeral', 'did you mean mode?'],
     ['colour', 'there are sessionTimeoutMs, retry, mode'],
-  ])('%s is told once: %s', (name, advice) => {
-    const call = `call(${name})`;
-    for (let i = 0; i < 2; i++) checkOptions(call, { [name]: 1, mode: undefined }, NAMES);
-    expect(told()).toEqual([`${call} has no option "${name}", which is ignored: ${advice}`]);
+  ])('%s is refused: %s', (name, advice) => {
+    expect(() => checkOptions('call()', { [name]: 1 }, NAMES)).toThrow(
+      `${name}: call() has no option "${name}": ${advice}`,
+    );
   });
 
   it.each(['tz', 'ttl'])('%s is no typo of another short name', (name) => {
-    checkOptions('call()', { [name]: 1 }, optionNames({ id: true, acl: true }));
-    expect(told()).toEqual([`call() has no option "${name}", which is ignored: there are id, acl`]);
+    expect(() => checkOptions('call()', { [name]: 1 }, optionNames({ id: true, acl: true }))).toThrow(
+      'there are id, acl',
+    );
+  });
+
+  it('pass if they are undefined, known or not', () => {
+    expect(() =>
+      checkOptions('call()', { colour: undefined, quiet: undefined }, optionNames({ quiet: 'flag' })),
+    ).not.toThrow();
+  });
+
+  it.each(['true', 'false', '', 0, 1, null, {}])('%j is no flag', (quiet) => {
+    expect(() => checkOptions('call()', { quiet }, optionNames({ quiet: 'flag' }))).toThrow(
+      /^quiet: call\(\) takes true or false, not /,
+    );
+  });
+
+  it('may be an AbortController, but not its signal, a copy of a handle, or an instance with a plain field', () => {
+    const check = (options: object) => () => checkOptions('call()', options, optionNames({ signal: true }));
+    const { signal } = new AbortController();
+    expect(check(new AbortController())).not.toThrow();
+    expect(check(signal)).toThrow('not a signal: pass { signal }');
+    expect(check({ signal, token: 1n })).toThrow('no option "token"');
+    expect(check(Object.assign(new (class Options {})(), { signal, ephemeral: true }))).toThrow(
+      'no option "ephemeral"',
+    );
   });
 
   it.each(['text', Buffer.from('bytes'), 5000, null, ['a'], () => 1])('%j in their place is refused', (options) => {
@@ -53,11 +77,9 @@ describe('a client', () => {
     ['expired', 'did you mean state?'],
     ['lifeCycle', 'did you mean lifecycle?'],
     ['colour', 'there are state, error, lifecycle, watched'],
-  ])('warns of a listener for %s, with the line that adds it', async (name, advice) => {
+  ])('refuses a listener for %s', async (name, advice) => {
     const { client } = await started();
-    client.on(name, () => undefined);
-    expect(told()).toEqual([`there is no event "${name}" to listen for: ${advice}`]);
-    expect(warnings.mock.calls[0][0].stack).toContain('usage-warnings.test.ts');
+    expect(() => client.on(name, () => undefined)).toThrow(`event: there is no event "${name}": ${advice}`);
   });
 
   it('asks the retry policy that it was given as retryPolicy', async () => {

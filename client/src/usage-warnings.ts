@@ -1,8 +1,5 @@
-/**
- * Detects usage mistakes that types cannot prevent. A definite mistake throws. A probable mistake emits one process
- * warning (`process.on('warning')`, `--trace-warnings`, `--no-warnings`).
- */
-import { isMisreadFlag } from 'zookeeper-protocol-ts/internal';
+/** Refuses the mistakes that types can't prevent, such as an unknown option, with an error that names the remedy. */
+import { emitWarning } from 'zookeeper-protocol-ts/internal';
 import { InvalidArgumentError } from './errors.ts';
 import { ITEM_BYTES, WARNED_BYTES_MAX } from './limits.ts';
 import { habitsOf, suggestName } from './name-suggestions.ts';
@@ -13,28 +10,23 @@ let warnedBytes = 0;
 type AnyFunction = (...args: never[]) => unknown;
 
 /**
- * Captures a warning and its stack now, for a later call of {@link warnOfMistake}.
- * @param above the function whose callers its stack begins with
+ * Emits one process warning (`process.on('warning')`, `--trace-warnings`, `--no-warnings`), and never throws. A mistake
+ * that a call can refuse gets an error instead.
+ * @param above the function whose callers the stack begins with
  */
-export function toWarning(message: string, above: AnyFunction): Error {
-  const warning = new Error(message);
-  warning.name = 'ZooKeeperWarning';
-  Error.captureStackTrace(warning, above);
-  return warning;
-}
-
-/** @param above the function whose callers the stack begins with */
-export function warnOfMistake(mistake: string | Error, above: AnyFunction = warnOfMistake): void {
-  const warning = typeof mistake === 'string' ? toWarning(mistake, above) : mistake;
-  if (warned.has(warning.message)) return;
+export function warnOfMistake(message: string, above: AnyFunction = warnOfMistake): void {
+  if (warned.has(message)) return;
   // Warnings that name a path are unbounded in number.
   if (warnedBytes >= WARNED_BYTES_MAX) {
     warned.clear();
     warnedBytes = 0;
   }
-  warnedBytes += ITEM_BYTES + warning.message.length;
-  warned.add(warning.message);
-  process.emitWarning(warning);
+  warnedBytes += ITEM_BYTES + message.length;
+  warned.add(message);
+  const warning = new Error(message);
+  warning.name = 'ZooKeeperWarning';
+  Error.captureStackTrace(warning, above);
+  emitWarning(warning);
 }
 
 /** The names of the options of a call. */
@@ -52,9 +44,9 @@ export function optionNames<Name extends PropertyKey>(
 }
 
 /**
- * Warns of options with unknown names, and checks the values of flags.
+ * Checks the names of options, and the values of flags. An unknown option that is undefined asks for nothing, and passes.
  * @param call the signature to show in messages, such as `create(path, options)`
- * @throws InvalidArgumentError if `options` is not an options object, for example a string or bytes
+ * @throws InvalidArgumentError also if `options` is not an options object, for example a string or bytes
  */
 export function checkOptions(call: string, options: object, names: OptionNames): void {
   if (!isOptions(options)) {
@@ -63,37 +55,47 @@ export function checkOptions(call: string, options: object, names: OptionNames):
     throw new InvalidArgumentError('options', usage === undefined ? problem : `${problem}: ${usage}`);
   }
   for (const name in options) {
-    if (!names.has(name)) warnOfUnknown(call, name, names);
+    if (!names.has(name)) checkUnknown(call, options, name, names);
     else if (names.flags?.has(name)) checkFlag(call, name, Reflect.get(options, name));
   }
 }
 
-/**
- * {@link checkOptions} for a call that would do harm if it ignored an option, such as a deletion with a filter.
- * @throws InvalidArgumentError also for an unknown name
- */
-export function checkOptionsStrictly(call: string, options: object, names: OptionNames): void {
-  for (const name in isOptions(options) ? options : {}) {
-    if (names.has(name)) continue;
-    const advice = hintFor(name, names);
-    throw new InvalidArgumentError(name, `${call} knows only ${[...names].join(', ')}${advice ? `: ${advice}` : ''}`);
+function checkUnknown(call: string, options: object, name: string, names: ReadonlySet<string>): void {
+  if (names.has('signal') && isHandle(options)) return checkHandle(call, options, names);
+  if (Reflect.get(options, name) === undefined) return;
+  if (names.has('signal') && 'aborted' in options)
+    throw new InvalidArgumentError('options', `${call} takes an object with options, not a signal: pass { signal }`);
+  throw new InvalidArgumentError(name, `${call} has no option ${JSON.stringify(name)}: ${adviceFor(name, names)}`);
+}
+
+/** A job, a lock or an `AbortController`: an instance of a class, with a getter `signal`. The types let it pass as `{ signal }`. */
+function isHandle(options: object): boolean {
+  const prototype: object | null = Object.getPrototypeOf(options);
+  // Only the `Object.prototype` of some realm has no prototype.
+  if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;
+  let owner: object | null = options;
+  while (owner !== null && !Object.hasOwn(owner, 'signal')) owner = Object.getPrototypeOf(owner);
+  return owner !== null && Object.getOwnPropertyDescriptor(owner, 'signal')?.get !== undefined;
+}
+
+/** A job's `id` or `data` must not pass for the option of that name. */
+function checkHandle(call: string, handle: object, names: ReadonlySet<string>): void {
+  for (const name of names) {
+    if (name === 'signal' || Reflect.get(handle, name) === undefined) continue;
+    const problem = `${call} would take the ${name} of this ${handle.constructor.name} for an option`;
+    throw new InvalidArgumentError('options', `${problem}: pass only its signal, as { signal }`);
   }
-  checkOptions(call, options, names);
 }
 
 const isOptions = (given: unknown): boolean =>
   typeof given === 'object' && given !== null && !(given instanceof Uint8Array) && !Array.isArray(given);
 
-/**
- * A flag that is not a boolean counts by its truthiness, with a warning.
- * @throws InvalidArgumentError for a truthy string that means false, such as `'false'` or `'0'`
- */
+/** A text such as `'false'` would count as true. @throws InvalidArgumentError unless it is a boolean, or undefined */
 export function checkFlag(call: string, name: string, value: unknown): void {
   if (value === undefined || typeof value === 'boolean') return;
-  if (isMisreadFlag(value)) {
-    throw new InvalidArgumentError(name, `the text ${JSON.stringify(value)} would count as true: pass a boolean`);
-  }
-  warnOfMistake(`the option ${name} of ${call} takes true or false, not ${nameOfKind(value)}`, checkFlag);
+  const [given, remedy] =
+    typeof value === 'string' ? ['a text', "write text === 'true'"] : [nameOfKind(value), 'write Boolean(value)'];
+  throw new InvalidArgumentError(name, `${call} takes true or false, not ${given}: ${remedy}, or leave it out`);
 }
 
 /** Checks the options of a call that accepts only `signal`, and returns the signal. */
@@ -105,30 +107,18 @@ export function checkSignalOption(
   return options.signal;
 }
 
-function warnOfUnknown(call: string, name: string, names: ReadonlySet<string>): void {
-  warnOfMistake(
-    `${call} has no option ${JSON.stringify(name)}, which is ignored: ${adviceFor(name, names)}`,
-    checkOptions,
-  );
-}
-
-/**
- * Warns of an unknown event name, whose listener would never be called.
- * @param above the function whose callers the warning names
- */
-export function checkEventName(name: unknown, names: ReadonlySet<string>, above: AnyFunction): void {
+/** @throws InvalidArgumentError for an unknown event, whose listener would never be called */
+export function checkEventName(name: unknown, names: ReadonlySet<string>): void {
   if (typeof name === 'string' && names.has(name)) return;
-  warnOfMistake(`there is no event ${JSON.stringify(name)} to listen for: ${adviceFor(String(name), names)}`, above);
+  const text = String(name);
+  throw new InvalidArgumentError('event', `there is no event ${JSON.stringify(text)}: ${adviceFor(text, names)}`);
 }
 
-const adviceFor = (name: string, names: ReadonlySet<string>): string =>
-  hintFor(name, names) ?? `there are ${[...names].join(', ')}`;
-
-function hintFor(name: string, names: ReadonlySet<string>): string | undefined {
+function adviceFor(name: string, names: ReadonlySet<string>): string {
   const advice = habitsOf(names)?.advice.get(name);
   if (advice !== undefined) return advice;
   const suggestion = suggestName(name, names);
-  return suggestion && `did you mean ${suggestion}?`;
+  return suggestion === undefined ? `there are ${[...names].join(', ')}` : `did you mean ${suggestion}?`;
 }
 
 /** Describes the type of an unexpected value for a message. */

@@ -47,7 +47,7 @@ export class CuratorModule {
 
   /**
    * Provides queues to the module that imports it: for {@link InjectQueue} and {@link Processor}. With its name alone, a
-   * queue has the options that another module gives it. Two different sets of options cause a warning.
+   * queue has the options that another module gives it. If two others give different ones, the start fails.
    */
   static registerQueue(...queues: readonly RegisterQueueOptions[]): DynamicModule {
     return provideQueues(queues, (provide, useValue) => [{ provide, useValue }]);

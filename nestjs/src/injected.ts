@@ -1,7 +1,7 @@
 /** Arguments of decorators that come from other providers, such as the configuration. */
 import type { FactoryProvider, InjectionToken } from '@nestjs/common';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { describeRejection, nameOfKind, warnOfMistake } from 'zookeeper-client-ts/internal';
+import { describeRejection, nameOfKind } from 'zookeeper-client-ts/internal';
 import { injectIn, type Module, refOf } from './container.ts';
 
 /**
@@ -26,7 +26,8 @@ export async function resolveArgument<T>(
   name: keyof typeof KINDS,
   argument: T | Injected<T>,
 ): Promise<T> {
-  if (typeof argument === 'function') warnOfMistake(`a decorator does not call a function for its ${name}: ${USAGE}`);
+  if (typeof argument === 'function')
+    throw new InvalidArgumentError(name, `a decorator does not call a function: ${USAGE}`);
   if (!isInjected(argument)) return argument;
   const { inject = [], useFactory, ...rest } = argument;
   if (typeof useFactory !== 'function' || !Array.isArray(inject)) throw new InvalidArgumentError(name, USAGE);

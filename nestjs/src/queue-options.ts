@@ -6,7 +6,7 @@
  */
 import type { InjectionToken } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { warnOfMistake } from 'zookeeper-client-ts/internal';
+import { InvalidArgumentError } from 'zookeeper-client-ts';
 import type { JobQueueOptions } from 'zookeeper-recipes-ts';
 import { dependenciesOf, injectIn, type Module, type Wrapper } from './container.ts';
 
@@ -20,44 +20,50 @@ export const optionsTokenOf = (path: string, index: number): string => `CuratorQ
 const pathOfToken = (token: InjectionToken): string | undefined =>
   typeof token === 'string' ? /^CuratorQueueOptions_\d+_(.*)$/s.exec(token)?.[1] : undefined;
 
-/** The registration's own options. If it has none, those of the first one that has some. */
-export async function chooseOptions(container: ModulesContainer, path: string, own: unknown): Promise<Options> {
+/**
+ * The registration's own options. If it has none, those of the others.
+ * @throws InvalidArgumentError if those differ, or can't be had. Other options than theirs could make its jobs unreadable.
+ */
+export async function chooseOptions(container: ModulesContainer, path: string, given: unknown): Promise<Options> {
+  const own = toOptions(given);
+  if (!isEmpty(own)) return own;
   const modules = [...container.values()];
   const all = registrationsOf(modules, path);
-  if (all.length === 1) return toOptions(own);
+  if (all.length === 1) return own;
   const usable = all.filter(({ wrapper }) => !needsQueue(modules, wrapper, path));
   // Options with the scope of a request can't be injected here. A factory that throws fails its own registration.
   const asking = Promise.all(
     usable.map(({ module, wrapper }) => injectIn(module, wrapper.token).catch(() => undefined)),
   );
-  const given = await unlessStuck(path, asking);
-  const [chosen, ...others] = [own, ...given].map(toOptions).filter((options) => Object.keys(options).length > 0);
-  if (chosen === undefined) {
-    if (usable.length < all.length)
-      warnOfMistake(
-        `a Nest module registers the queue ${path} by its name only, and gets the default options. It can't get another module's ` +
-          'options, because they come from a provider that injects this queue. Compute the options without the queue',
-      );
-    return {};
-  }
+  const [chosen, ...others] = (await unlessStuck(path, asking)).map(toOptions).filter((options) => !isEmpty(options));
+  if (chosen === undefined && usable.length < all.length)
+    throw refusal(
+      path,
+      "another module's options come from a provider that injects this queue",
+      'compute them without the queue',
+    );
+  if (chosen === undefined) return own;
   const differing = [...new Set(others.flatMap((other) => differences(chosen, other)))].sort();
   if (differing.length > 0)
-    warnOfMistake(
-      `the queue ${path} is registered with different options (${differing.join(', ')}), and each module keeps its own: give them once, and only the name elsewhere`,
-    );
+    throw refusal(path, `other modules give it different options (${differing.join(', ')})`, 'give them only once');
   return chosen;
 }
 
-/** A factory can wait for the queue in a way that {@link needsQueue} can't see, as through `ModuleRef`. The start must go on. */
+const refusal = (path: string, problem: string, remedy: string): InvalidArgumentError =>
+  new InvalidArgumentError(
+    'registerQueue',
+    `a module registers the queue ${path} by its name only, and ${problem}: ${remedy}, or give this module its own`,
+    { path },
+  );
+
+const isEmpty = (options: Options): boolean => Object.keys(options).length === 0;
+
+/** A factory can wait for the queue in a way that {@link needsQueue} can't see, as through `ModuleRef`. The start must not hang. */
 function unlessStuck(path: string, asking: Promise<unknown[]>): Promise<unknown[]> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => {
-      warnOfMistake(
-        `if a Nest module registers the queue ${path} by its name only, it gets the default options. Another module's options ` +
-          `have not come within ${PATIENCE_MS / 1_000} s. Make their factory faster, and don't let it wait for the queue`,
-      );
-      resolve([]);
-    }, PATIENCE_MS);
+    const problem = `another module's options have not come within ${PATIENCE_MS / 1_000} s`;
+    const remedy = "make their factory faster, and don't let it wait for the queue";
+    const timer = setTimeout(() => reject(refusal(path, problem, remedy)), PATIENCE_MS);
     asking.finally(() => clearTimeout(timer)).then(resolve, reject);
   });
 }

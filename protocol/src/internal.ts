@@ -3,9 +3,9 @@
 export { Asn1Value } from './asn1.ts';
 export { shareClasses } from './copies.ts';
 export { sequence } from './der.ts';
+export { emitWarning, surviveFailedOutput } from './failed-output.ts';
 export { toJson, withJson } from './json.ts';
 export { HISTORY_LOST, LEASES_PATH } from './lease-promise.ts';
-export { isMisreadFlag } from './misread-flag.ts';
 export { BEYOND_LIMIT, limitedMultiRequest, NO_ROOM, readReplyLimit } from './operations/limited-multi-read.ts';
 export {
   lastWishOf,

@@ -34,7 +34,7 @@ export class EventSource<Events extends EventArgumentsOf<Events>> extends Listen
   /**
    * @param logger logs the errors of listeners; `DEBUG=zookeeper:listener` by default
    * @param report receives those errors instead, unless an `error` listener threw them
-   * @param names all event names; a listener for any other name causes a warning
+   * @param names all event names; a listener for any other name is refused
    */
   constructor(logger?: Logger, report?: (error: unknown) => void, names?: ReadonlySet<string>) {
     super();
@@ -53,8 +53,8 @@ export class EventSource<Events extends EventArgumentsOf<Events>> extends Listen
 
   #listen(name: PropertyKey, listener: unknown): () => void {
     if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
-    // Node's `events.once` listens for `error` on whatever it is given.
-    if (this.#names !== undefined && name !== 'error') checkEventName(name, this.#names, this.#listen);
+    // Node's `events.once` and `events.on` listen for `error` on whatever they are given.
+    if (this.#names !== undefined && name !== 'error') checkEventName(name, this.#names);
     const listeners = this.#listeners.get(name) ?? new ListenerList<Listener>();
     this.#listeners.set(name, listeners);
     const entry = listeners.add(listener as Listener);

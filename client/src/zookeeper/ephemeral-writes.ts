@@ -10,11 +10,8 @@ import {
 import { bytesOfEphemeral, type Ephemerals } from '../session/budget/ephemerals.ts';
 import type { Creator, NewEphemerals } from '../session/request/session-request.ts';
 
-/** The option of a create that says who makes the znode. All copies of this package share it. Default: the program. */
-export const CREATOR: unique symbol = Symbol.for('curator-ts.creator');
-
-/** For each create of a recipe that may be ephemeral. See `session/budget/ephemeral-budget.ts`. */
-export const BY_RECIPE: object = { [CREATOR]: 'recipe' satisfies Creator };
+/** The option of a create that says who makes the znode. See `session/budget/ephemeral-budget.ts`. Default: the program. */
+export const CREATOR: unique symbol = Symbol('creator');
 
 /** `toWireCreate` has checked the mode. */
 const modeOf = ({ flags }: { readonly flags: number }) => flags as CreateMode;
@@ -32,8 +29,8 @@ export function toNewEphemerals(
     .filter(createsEphemeral)
     .map(({ request }) => ({ path: request.path, isSequential: isSequential(modeOf(request)) }));
   const bytes = znodes.reduce((sum, znode) => sum + bytesOfEphemeral(znode.path, znode.isSequential), 0);
-  const creators = options.map((each: { [CREATOR]?: Creator }) => each[CREATOR]);
-  return { znodes, bytes, creator: creators.includes('shards') ? 'shards' : (creators.find(Boolean) ?? 'program') };
+  const isOfShards = options.some((each: { [CREATOR]?: Creator }) => each[CREATOR] === 'shards');
+  return { znodes, bytes, creator: isOfShards ? 'shards' : 'program' };
 }
 
 /** Counts what a multi has done. One that has failed has only errors as its results. */
@@ -48,3 +45,5 @@ export function countMulti(
     else if (result !== undefined && 'path' in result && createsEphemeral(write)) ephemerals.add(result.path);
   }
 }
+
+export const BY_RECIPE: object = {};

@@ -129,7 +129,8 @@ function checkOptions(options: CertificateOptions): void {
     if (!isValid) throw new TlsSettingError(`issue(options): ${problem}`);
   };
   check(typeof subject === 'string' || ArrayBuffer.isView(subject), 'subject must be a name such as CN=bob');
-  check(Object.keys(others).length === 0, `unknown option ${Object.keys(others).join(', ')}`);
+  const unknown = Object.entries(others).flatMap(([name, value]) => (value === undefined ? [] : [name]));
+  check(unknown.length === 0, `unknown option ${unknown.join(', ')}`);
   check(Array.isArray(hosts) && hosts.every((host) => typeof host === 'string'), 'hosts must be a list of names');
   check(Array.isArray(usages) && usages.every((usage) => usage in USAGES), 'usages may list serverAuth and clientAuth');
   for (const [name, date] of Object.entries({ notBefore, notAfter })) {

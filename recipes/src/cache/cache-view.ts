@@ -2,7 +2,7 @@
 
 import { type EventArgumentsOf, Listenable } from 'zookeeper-client-ts/internal';
 import type { CallLimit } from '../call/limited-call.ts';
-import { mayBeIgnored } from '../lifecycle/error-events.ts';
+import { startWith } from '../call/limited-call.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
 
 /** @inline */
@@ -33,7 +33,7 @@ export abstract class CacheView<Events extends EventArgumentsOf<Events>>
 
   /** Resolves when everything has been read, also if the path does not exist. Rejects as `CuratorCache.start`. */
   start(options: CacheCallOptions = {}): Promise<this> {
-    return mayBeIgnored(this.#cache.start(options).then(() => this));
+    return startWith(options, (limit) => this.#cache.start(limit).then(() => this));
   }
 
   /** Resolves when this shows every write that was finished before the call. See `CuratorCache.rebuild`. */

@@ -14,8 +14,8 @@ describe('NodeCache', () => {
     const cache = new NodeCache(scripted.framework, '/a', { serializer: string });
     const values: (string | undefined)[] = [];
     cache.on('nodeChanged', (node) => values.push(node?.value));
-    expect(cache.getCurrentData()).toBeUndefined();
     const starting = cache.start();
+    expect(cache.getCurrentData()).toBeUndefined();
     await scripted.stream.tell({ kind: 'current', path: '/a', node: undefined, oldNode: undefined, gap: false });
     expect(await starting).toBe(cache);
     expect(scripted.stream.options.recursive).toBe(false);
@@ -74,21 +74,6 @@ it.each(['cache', 'client'] as const)('what was known can still be read when the
   expect(node.getCurrentData()?.value).toBe('1');
   expect(children.getCurrentData().map(({ value }) => value)).toEqual(['2']);
   expect([...tree].map(({ value }) => value)).toEqual(['1', '2']);
-});
-
-it('warns by its path of a cache that is asked, and never started', async () => {
-  const warnings: string[] = [];
-  const listen = (warning: Error) => warnings.push(warning.message);
-  process.on('warning', listen);
-  const { framework } = script();
-  const cache = new NodeCache(framework, '/forgotten/a');
-  expect([cache.getCurrentData(), cache.getCurrentData()]).toEqual([undefined, undefined]);
-  expect(new PathChildrenCache(framework, '/forgotten/b').getCurrentData()).toEqual([]);
-  expect([...new TreeCache(framework, '/forgotten/c')]).toEqual([]);
-  await expect
-    .poll(() => warnings.map((text) => /\/forgotten\/./.exec(text)?.[0]))
-    .toEqual(['a', 'b', 'c'].map((name) => `/forgotten/${name}`));
-  process.off('warning', listen);
 });
 
 describe('PathChildrenCache', () => {

@@ -32,10 +32,10 @@ import {
   shareClasses,
   unlessAborted,
 } from 'zookeeper-client-ts/internal';
-import { LimitedCalls, toStartOptions } from '../call/limited-call.ts';
+import { LimitedCalls, startWith } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
-import { type ErrorEvents, mayBeIgnored, RecipeEvents } from '../lifecycle/error-events.ts';
-import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
+import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
+import { checkStarted } from '../lifecycle/forgotten-start.ts';
 import { type RecipeState, RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { deserialize, type ReadOptionsFor, type Serializer, toSerializer } from '../serializer/serializer.ts';
 import { AGAIN, LONG_PAUSE, type Next, RecipeLoop, SLEEP } from '../waiting/recipe-loop.ts';
@@ -181,19 +181,19 @@ export class CuratorCache<T = Uint8Array>
 
   /** How many znodes there are, the one at `path` included. */
   get size(): number {
-    warnUnlessStarted(this, 'cache');
+    checkStarted(this, 'cache');
     return this.#znodes.size;
   }
 
   /** The znode of that path, if there is one. */
   get(path: string): ChildData<T> | undefined {
-    warnUnlessStarted(this, 'cache');
+    checkStarted(this, 'cache');
     return this.#znodes.get(path)?.node;
   }
 
   /** The children of a znode, in no certain order; none if there is no such znode. */
   *childrenOf(path: string): Generator<ChildData<T>, undefined> {
-    warnUnlessStarted(this, 'cache');
+    checkStarted(this, 'cache');
     for (const child of this.#znodes.get(path)?.children ?? []) {
       const node = this.get(child);
       if (node !== undefined) yield node;
@@ -202,7 +202,7 @@ export class CuratorCache<T = Uint8Array>
 
   /** Yields all znodes, parents before children. */
   [Symbol.iterator](): Generator<ChildData<T>, undefined> {
-    warnUnlessStarted(this, 'cache');
+    checkStarted(this, 'cache');
     return this.#from(this.path);
   }
 
@@ -232,7 +232,7 @@ export class CuratorCache<T = Uint8Array>
    * event, so you need not await the call.
    */
   start(options: CacheCallOptions = {}): Promise<this> {
-    return mayBeIgnored(this.#start(toStartOptions(options)));
+    return startWith(options, (limit) => this.#start(limit));
   }
 
   /**

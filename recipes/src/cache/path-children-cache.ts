@@ -15,7 +15,7 @@ import {
   shareClasses,
 } from 'zookeeper-client-ts/internal';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
-import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
+import { checkStarted } from '../lifecycle/forgotten-start.ts';
 import type { ReadOptionsFor } from '../serializer/serializer.ts';
 import { CacheView } from './cache-view.ts';
 import { type ChildData, CuratorCache, type CuratorCacheOptions } from './curator-cache.ts';
@@ -100,7 +100,7 @@ export class PathChildrenCache<T = Uint8Array> extends CacheView<PathChildrenCac
   getCurrentData(path: string): ChildData<T> | undefined;
   getCurrentData(path?: string): ChildData<T>[] | ChildData<T> | undefined {
     if (path !== undefined) return path === this.path ? undefined : this.#cache.get(path);
-    warnUnlessStarted(this, 'cache');
+    checkStarted(this, 'cache');
     return [...this.#children];
   }
 

@@ -88,7 +88,7 @@ export class PersistentWatcher extends Listenable<PersistentWatcherEvents> imple
     this.path = path;
     this.recursive = recursive;
     this.#loop = new RecipeLoop(client, path);
-    this.#start = new ExpectedStart(client.clock, this, 'PersistentWatcher');
+    this.#start = new ExpectedStart(client.clock, this, 'PersistentWatcher', (error) => this.#events.report(error));
   }
 
   get state(): RecipeState {
@@ -104,8 +104,9 @@ export class PersistentWatcher extends Listenable<PersistentWatcherEvents> imple
     name: EventName<PersistentWatcherEvents, Name>,
     listener: ListenerOf<PersistentWatcherEvents, Name>,
   ): () => void {
-    this.#start.expect();
-    return removable(this, name, listener, this.#events.on(name, listener));
+    const stop = this.#events.on(name, listener);
+    if (name !== 'error') this.#start.expect();
+    return removable(this, name, listener, stop);
   }
 
   /**

@@ -7,10 +7,10 @@ import {
   checkOptions,
   type EventName,
   type ListenerOf,
+  nameOfKind,
   optionNames,
   removable,
   shareClasses,
-  warnOfMistake,
 } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
@@ -66,10 +66,10 @@ export class TreeCache<T = Uint8Array> extends CacheView<TreeCacheEvents<T>> imp
     checkOptions('new TreeCache(client, path, options)', options, OPTIONS);
     checkRecipe(client, path);
     const { maxDepth = Number.POSITIVE_INFINITY, selector, ...cacheOptions } = options;
-    if (maxDepth === null || !(maxDepth >= 0)) {
-      throw new InvalidArgumentError('maxDepth', `${String(maxDepth)} is not a number from 0 on`);
+    if (typeof maxDepth !== 'number' || !(maxDepth >= 0)) {
+      const given = typeof maxDepth === 'number' ? maxDepth : nameOfKind(maxDepth);
+      throw new InvalidArgumentError('maxDepth', `${given} is not a number from 0 on`);
     }
-    if (typeof maxDepth !== 'number') warnOfMistake('the option maxDepth of a TreeCache takes a number');
     const root = depthOf(path);
     const wanted: TreeSelector = {
       traverseChildren: (each) => depthOf(each) - root < maxDepth && (selector?.traverseChildren(each) ?? true),
@@ -79,7 +79,7 @@ export class TreeCache<T = Uint8Array> extends CacheView<TreeCacheEvents<T>> imp
       keepOnClose: true,
       ...cacheOptions,
       selector: wanted,
-      singleNode: Number(maxDepth) === 0,
+      singleNode: maxDepth === 0,
     });
     super(cache);
     this.#cache = cache;

@@ -3,7 +3,8 @@
  * The work of a call sees one signal, which stands for both.
  */
 import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
-import { checkOptions, isError, optionNames, unlessAborted, warnOfMistake } from 'zookeeper-client-ts/internal';
+import { checkOptions, isError, optionNames, unlessAborted } from 'zookeeper-client-ts/internal';
+import { mayBeIgnored } from '../lifecycle/error-events.ts';
 import { type AcquireTimeoutError, checkTimeout, withinTime } from './acquire-timeout.ts';
 
 /**
@@ -25,20 +26,41 @@ export function checkLimit(call: string, options: CallLimit): void {
   checkTimeout(options.timeoutMs);
 }
 
+const EXIT_CODE_MAX = 255;
+
 /**
  * The limit in the argument of a call that programs also use as a listener. It then gets an exit code, the name of a
- * signal, or an event, which set no limit. A number above 0 was probably meant as one.
+ * signal, or an event, which set no limit. A number that is too large for an exit code is meant as `timeoutMs`.
  */
-export function toListenerLimit(call: string, given: CallLimit | undefined): CallLimit {
-  if (typeof given === 'number' && given > 0)
-    warnOfMistake(`${call} ignores the number ${given}: pass { timeoutMs } to limit it`, toListenerLimit);
+export function toListenerLimit(given: CallLimit | undefined): CallLimit {
+  if (typeof given === 'number') return { timeoutMs: given > EXIT_CODE_MAX ? given : undefined };
   const { signal, timeoutMs } = given ?? {};
   return { signal: signal && typeof signal === 'object' ? signal : undefined, timeoutMs };
 }
 
-/** The options of `start`, which may be a listener. A plain object stays whole, so that its names are checked. */
+/**
+ * The `start` of a recipe, which may be a listener, and need not be awaited. Wrong options leave the recipe as it is, and
+ * their rejection must be handled: no `error` event reports it.
+ */
+export function startWith<T>(given: CallLimit, start: (limit: CallLimit) => Promise<T>): Promise<T> {
+  return orRejection(() => {
+    const limit = given?.constructor === Object ? given : toListenerLimit(given);
+    checkLimit('start(options)', limit);
+    return mayBeIgnored(start(limit));
+  });
+}
+
 export const toStartOptions = (given: CallLimit): CallLimit =>
-  given?.constructor === Object ? given : toListenerLimit('start(options)', given);
+  given?.constructor === Object ? given : toListenerLimit(given);
+
+/** For a call that returns a promise, and must not be `async`: what it throws at once becomes a rejection. */
+export function orRejection<T>(call: () => Promise<T>): Promise<T> {
+  try {
+    return call();
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
 
 /** `work` starts at once, so calls take effect in their order. It must give up when its signal fires. */
 type Work<T> = (signal: AbortSignal) => Promise<T>;
@@ -79,7 +101,7 @@ export class LimitedCalls {
   /** Limits only the wait for `closed`: closing always goes on. The call may be a listener. */
   close(options: CallLimit | undefined, closed: Promise<void>, method = 'close'): Promise<void> {
     const call = `${method}(options)`;
-    const { signal, timeoutMs } = toListenerLimit(call, options);
+    const { signal, timeoutMs } = toListenerLimit(options);
     if (signal === undefined && timeoutMs === undefined) return closed;
     // A signal that has fired before, or a wrong limit, rejects the call without waiting.
     closed.catch(() => undefined);

@@ -1,11 +1,6 @@
-import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { FakeServers, settle } from '../fake-client.fixture.ts';
 import * as recipes from '../index.ts';
-
-const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-beforeEach(() => void warnings.mockClear());
-afterAll(() => warnings.mockRestore());
-const told = () => warnings.mock.calls.map(([warning]) => warning.message);
 
 const client = new FakeServers().newClient().start().framework;
 const refused = (argument, message = '') =>
@@ -74,29 +69,20 @@ it('takes a port as the environment has it', () => {
   expect(recipes.makeServiceInstance({ name: 'a', port: '8080' }).port).toBe(8080);
 });
 
-it('tells of a delay where a time is wanted, and of a limit that has another name', async () => {
-  const queue = new recipes.DistributedDelayQueue(client, '/delayed', { serializer: recipes.string });
-  void queue.put('text', 5000).catch(() => undefined);
-  const held = await new recipes.InterProcessMutex(client, '/a').acquire({ timeout: 5000 });
-  await held.release();
-  expect(told()).toEqual([
-    'dueAt is a time in ms since 1970, and yours looks like a delay, so the item is due at once: pass Date.now() + delay',
-    'acquire(options) has no option "timeout", which is ignored: did you mean timeoutMs?',
-  ]);
-});
-
-it('tells of a latch whose leadership somebody waits for, and which nobody starts', async () => {
+it('a latch that nobody starts within five seconds rejects its waits, and can still be started', async () => {
   const servers = new FakeServers();
   const { framework } = servers.newClient().start();
   const started = new recipes.LeaderLatch(framework, '/started');
   const forgotten = new recipes.LeaderLatch(framework, '/forgotten');
-  const leaderships = [started, forgotten].map((latch) => latch.leadership());
+  const outcomes = Promise.allSettled([started, forgotten].map((latch) => latch.leadership()));
+  await servers.clock.advance(4999);
   started.start();
-  await servers.clock.advance(5000);
-  expect(told()).toEqual([
-    'the LeaderLatch of /forgotten is used, and nobody has started it: before that it knows and does nothing',
+  await servers.clock.advance(1);
+  expect(await outcomes).toMatchObject([
+    { status: 'fulfilled' },
+    { reason: { code: 'RECIPE_STATE', path: '/forgotten' } },
   ]);
-  forgotten.start();
+  const leadership = forgotten.start().leadership();
   await settle();
-  await Promise.all(leaderships);
+  expect((await leadership).isHeld()).toBe(true);
 });

@@ -16,7 +16,7 @@
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, optionNames, shareClasses } from 'zookeeper-client-ts/internal';
-import { warnOfJsonLosses } from '../json/losses.ts';
+import { checkJson } from '../json/losses.ts';
 import { checkWrite, json, type Serializer } from '../serializer/serializer.ts';
 import type { ServiceInstance, ServiceType } from './service-instance.ts';
 import { UriSpec, type UriSpecPart } from './uri-spec.ts';
@@ -104,7 +104,7 @@ function toPayloadJson({ payload, payloadClass }: ServiceInstance): unknown {
   if (!isObject(payload)) return [payloadClass, payload];
   const members = { '@class': payloadClass, ...payload };
   // The spread empties a `Map` or a promise before `json()` can see it.
-  if (Object.keys(members).length === 1) warnOfJsonLosses(payload, 'data.payload', undefined);
+  if (Object.keys(members).length === 1) checkJson(payload, 'data.payload');
   return members;
 }
 

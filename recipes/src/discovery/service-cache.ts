@@ -11,8 +11,8 @@ import { type EventName, type ListenerOf, removable, shareClasses } from 'zookee
 import { type CacheCallOptions, CacheView } from '../cache/cache-view.ts';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { SteadyChildren } from '../cache/steady-children.ts';
-import { LimitedCalls, toStartOptions } from '../call/limited-call.ts';
-import { type ErrorEvents, mayBeIgnored, RecipeEvents } from '../lifecycle/error-events.ts';
+import { LimitedCalls, startWith } from '../call/limited-call.ts';
+import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import type { Serializer } from '../serializer/serializer.ts';
 import { maintenancePathOf, withMaintenance } from './maintenance.ts';
 import type { ServiceInstance } from './service-instance.ts';
@@ -94,8 +94,7 @@ export class ServiceCache<T = unknown> extends CacheView<ServiceCacheEvents<T>> 
     const isInstance = (value?: ServiceInstance<T>) => value !== undefined;
     this.#instances ??= withMaintenance(
       this.#children.all.map(({ value }) => value).filter(isInstance),
-      // A forgotten start needs one warning, with the path of the service.
-      this.state === 'LATENT' ? [] : this.#maintenance.getCurrentData().map(({ path }) => nameOf(path)),
+      this.#maintenance.getCurrentData().map(({ path }) => nameOf(path)),
     );
     return this.#instances;
   }
@@ -120,7 +119,7 @@ export class ServiceCache<T = unknown> extends CacheView<ServiceCacheEvents<T>> 
    * Resolves to the cache when the instances have been read, also if there are none; rejects as `CuratorCache.start`.
    */
   override start(options: CacheCallOptions = {}): Promise<this> {
-    return mayBeIgnored(this.#start(toStartOptions(options)));
+    return startWith(options, (limit) => this.#start(limit));
   }
 
   override async rebuild(options: CacheCallOptions = {}): Promise<void> {

@@ -1,4 +1,4 @@
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { type FakeClient, FakeServers } from '../fake-client.fixture.ts';
 import { ServiceDiscovery } from './service-discovery.ts';
 import { makeServiceInstance, type ServiceInstance } from './service-instance.ts';
@@ -45,8 +45,9 @@ it('passes over what is empty (CURATOR-574), and what is no instance, which it t
   await expect(discovery.queryForInstance('s', 'foreign')).rejects.toMatchObject({ code: 'DESERIALIZATION' });
 });
 
-it('warns by name when it has an instance to register, and nobody starts it', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+it('reports an error when it has an instance to register, and nobody starts it', async () => {
+  const errors: unknown[] = [];
+  client.framework.on('error', (error) => void errors.push(error));
   const [started, closed] = [1, 2].map(
     () => new ServiceDiscovery(client.framework, '/right', { thisInstance: instanceOf('a') }),
   );
@@ -54,10 +55,7 @@ it('warns by name when it has an instance to register, and nobody starts it', as
   await closed?.close();
   new ServiceDiscovery(client.framework, '/forgotten', { thisInstance: instanceOf('a') });
   await client.clock.advance(5_000);
-  expect(warn.mock.calls.map(([warning]) => String(warning))).toEqual([
-    expect.stringContaining('the ServiceDiscovery of /forgotten'),
-  ]);
-  warn.mockRestore();
+  expect(errors).toMatchObject([{ code: 'RECIPE_STATE', path: '/forgotten' }]);
   await started?.close();
 });
 

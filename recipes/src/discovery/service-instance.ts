@@ -3,7 +3,7 @@
  * `{ ...instance, enabled: false }`. The copy keeps unknown JSON members.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkOptions, optionNames, warnOfMistake } from 'zookeeper-client-ts/internal';
+import { checkOptions, nameOfKind, optionNames } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../call/recipe-arguments.ts';
 import { localAddress } from './local-address.ts';
 import type { UriSpec, UriVariables } from './uri-spec.ts';
@@ -81,7 +81,10 @@ export function makeServiceInstance<T = unknown>(options: ServiceInstanceOptions
     enabled = true,
   } = options;
   if (typeof registrationTimeUTC !== 'number')
-    warnOfMistake('the option registrationTimeUTC of a service instance takes a number');
+    throw new InvalidArgumentError(
+      'registrationTimeUTC',
+      `a number is needed, not ${nameOfKind(registrationTimeUTC)}: pass ms since 1970, as of Date.now()`,
+    );
   const ports = { port: toPort(options.port, 'port'), sslPort: toPort(options.sslPort, 'sslPort') };
   const instance = { ...options, ...ports, id, address, registrationTimeUTC, serviceType, enabled: Boolean(enabled) };
   checkNames(instance);

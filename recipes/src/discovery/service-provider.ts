@@ -5,12 +5,12 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import {
+  checkEventName,
   checkOptions,
   onAbort,
   optionNames,
   removable,
   shareClasses,
-  warnOfMistake,
 } from 'zookeeper-client-ts/internal';
 import { CacheView } from '../cache/cache-view.ts';
 import { type AcquireOptions, withinTime } from '../call/acquire-timeout.ts';
@@ -21,7 +21,7 @@ import { type DownInstancePolicy, DownInstances } from './down-instances.ts';
 import { type ProviderStrategy, RoundRobinStrategy } from './provider-strategy.ts';
 import type { ServiceCache } from './service-cache.ts';
 import type { ServiceInstance } from './service-instance.ts';
-import { WeightedStrategy } from './weighted-strategy.ts';
+import { noteClientOf, WeightedStrategy } from './weighted-strategy.ts';
 
 /** Options of a {@link ServiceProvider}. */
 export interface ServiceProviderOptions<T = unknown> {
@@ -54,6 +54,7 @@ const PROVIDER_OPTIONS = optionNames<keyof ServiceProviderOptions>({
   filters: true,
   downInstancePolicy: true,
 });
+const EVENTS = new Set(['instancesChanged', 'error']);
 const OPTIONS = optionNames<keyof GetInstanceOptions>({ key: true });
 const WAIT_OPTIONS = optionNames<keyof (GetInstanceOptions & AcquireOptions)>({
   key: true,
@@ -88,6 +89,8 @@ export class ServiceProvider<T = unknown> extends CacheView<ServiceProviderEvent
   } = { of: [], revision: -1, instances: [] };
   /** The usable instances that the filters last accepted. */
   #wanted: readonly ServiceInstance<T>[] = [];
+  /** The list that a strategy got last. */
+  #offered: readonly ServiceInstance<T>[] | undefined;
 
   /** See `ServiceDiscovery.serviceProvider`. @throws InvalidArgumentError for an invalid policy */
   constructor(client: CuratorFramework, cache: ServiceCache<T>, options: ServiceProviderOptions<T> = {}) {
@@ -126,7 +129,8 @@ export class ServiceProvider<T = unknown> extends CacheView<ServiceProviderEvent
   async waitForInstance(options: GetInstanceOptions & AcquireOptions = {}): Promise<ServiceInstance<T>> {
     checkOptions('waitForInstance(options)', options, WAIT_OPTIONS);
     const { path } = this.#cache;
-    return withinTime({ client: this.#client, path, ...options }, async (signal) => {
+    const limit = { client: this.#client, path, signal: options.signal, timeoutMs: options.timeoutMs };
+    return withinTime(limit, async (signal) => {
       const loop = new RecipeLoop(this.#client, path);
       const stops = [this.#cache.on('cacheChanged', loop.wake), onAbort(this.#cache.closing, loop.wake)];
       const step = () => {
@@ -156,8 +160,7 @@ export class ServiceProvider<T = unknown> extends CacheView<ServiceProviderEvent
       | [name: 'instancesChanged', listener: (instances: readonly ServiceInstance<T>[]) => void]
       | [name: 'error', listener: (error: unknown) => void]
   ): () => void {
-    if (name !== 'instancesChanged' && name !== 'error')
-      warnOfMistake(`a provider has no event ${JSON.stringify(name)}: did you mean instancesChanged?`, this.on);
+    checkEventName(name, EVENTS);
     const stop =
       name === 'error'
         ? this.#cache.on(name, listener)
@@ -168,6 +171,8 @@ export class ServiceProvider<T = unknown> extends CacheView<ServiceProviderEvent
   #choose({ key }: GetInstanceOptions): ServiceInstance<T> | undefined {
     const instances = this.#available();
     if (instances.length === 0) return undefined;
+    if (instances !== this.#offered) noteClientOf(instances, this.#client);
+    this.#offered = instances;
     const instance =
       key === undefined
         ? this.#strategy.getInstance(instances, this.#random, this)

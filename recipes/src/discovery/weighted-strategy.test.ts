@@ -75,12 +75,12 @@ it.each([
   [undefined, 50],
   [Number.NaN, 50],
   [Number.POSITIVE_INFINITY, 50],
-])('warns of the weight %s, and gives its instance %i calls of 100', (weight, share) => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+])('gives an instance of the weight %s %i calls of 100, and logs it once unless it is a number', (weight, share) => {
+  using write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const odd = weighted(`odd-${typeof weight}-${weight}`, weight);
   const instances = [odd, weighted('a', 2)];
   const chosen = Array.from({ length: 100 }, (_, call) => byPayload.getInstance(instances, () => (call + 0.5) / 100));
   expect(chosen.filter((instance) => instance === odd)).toHaveLength(share);
   expect(byPayload.getInstanceForKey([odd], 'user-1')).toBe(odd);
-  expect(warn.mock.calls).toMatchObject([[{ message: expect.stringContaining(`s/${odd.id}`) }]]);
+  expect(write.mock.calls).toEqual(share === 50 ? [[expect.stringContaining(`s/${odd.id}`)]] : []);
 });

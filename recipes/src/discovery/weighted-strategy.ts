@@ -7,7 +7,8 @@
  *   of a removed instance spread over the others. No other key moves.
  * - Weights and hashes are computed once per change of the instances, not per call.
  */
-import { nameOfKind, shareClasses, warnOfMistake } from 'zookeeper-client-ts/internal';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { debugLogger, log, nameOfKind, shareClasses } from 'zookeeper-client-ts/internal';
 import type { ProviderStrategy } from './provider-strategy.ts';
 import type { ServiceInstance } from './service-instance.ts';
 
@@ -35,9 +36,8 @@ export class WeightedStrategy<T = unknown> implements ProviderStrategy<T> {
   readonly #weighed = new WeakMap<readonly ServiceInstance<T>[], Weighed<T>>();
 
   /**
-   * @param weightOf called again when the instances change. An instance with a weight of 0 or less gets no calls. A weight
-   *   that is no finite number causes a warning. Text such as `'20'` then counts as its number, and anything else as the
-   *   average weight.
+   * @param weightOf called again when the instances change. An instance with a weight of 0 or less gets no calls. Text such
+   *   as `'20'` counts as its number. Any other weight that is no finite number counts as the average, and is logged.
    */
   constructor(weightOf: (instance: ServiceInstance<T>) => number = () => 1) {
     this.#weightOf = weightOf;
@@ -75,7 +75,7 @@ export class WeightedStrategy<T = unknown> implements ProviderStrategy<T> {
   #weigh(of: readonly ServiceInstance<T>[]): Weighed<T> {
     const known = this.#weighed.get(of);
     if (known !== undefined) return known;
-    const given = of.map((instance) => toWeight(this.#weightOf(instance), instance));
+    const given = of.map((instance) => toWeight(this.#weightOf(instance), instance, of));
     const positive = given.filter((weight): weight is number => weight !== undefined && weight > 0);
     const average = positive.length === 0 ? 1 : positive.reduce((sum, weight) => sum + weight) / positive.length;
     const weighed = of
@@ -95,17 +95,26 @@ export class WeightedStrategy<T = unknown> implements ProviderStrategy<T> {
 
 shareClasses({ WeightedStrategy });
 
-/** Undefined if the weight is unreadable. It comes from another process, whatever its type says. */
-function toWeight(given: unknown, { name, id }: ServiceInstance<unknown>): number | undefined {
-  if (typeof given === 'number' && Number.isFinite(given)) return given;
-  const isNumeral = typeof given === 'bigint' || (typeof given === 'string' && given.trim() !== '');
-  const weight = isNumeral && Number.isFinite(Number(given)) ? Number(given) : undefined;
+/** By the lists that providers pass to their strategies. */
+const clients = new WeakMap<object, CuratorFramework>();
+/** The instances whose weight the log has named. */
+const logged = new WeakSet<object>();
+
+/** Says whose log names the unreadable weights in this list. A strategy has no client of its own. */
+export const noteClientOf = (instances: object, client: CuratorFramework): void => void clients.set(instances, client);
+
+/** Undefined if the weight is unreadable. It comes from another process, whatever its type says, so it is no error. */
+function toWeight(given: unknown, instance: ServiceInstance<unknown>, instances: object): number | undefined {
+  const isNumeral = ['number', 'bigint'].includes(typeof given) || (typeof given === 'string' && given.trim() !== '');
+  if (isNumeral && Number.isFinite(Number(given))) return Number(given);
+  if (logged.has(instance)) return undefined;
+  logged.add(instance);
   const kind = typeof given === 'number' ? given : nameOfKind(given);
-  warnOfMistake(
-    `the weight of the instance ${name}/${id} is ${kind}, not a finite number: it counts as ${weight ?? 'the average'}`,
-    toWeight,
-  );
-  return weight;
+  const line = `the weight of the instance ${instance.name}/${instance.id} is ${kind}, not a finite number: it counts as the average`;
+  const client = clients.get(instances);
+  if (client === undefined) log(debugLogger('zookeeper:recipe', 'warn'), 'warn', line);
+  else client.log('alert', () => ({ line, recipe: 'ServiceProvider' }));
+  return undefined;
 }
 
 /** FNV-1a. */

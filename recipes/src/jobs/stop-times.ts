@@ -1,6 +1,6 @@
 /** The times that the running jobs get when their queue closes, or their worker stops. */
-import type { CuratorFramework } from 'zookeeper-client-ts';
-import { JOBS_MS, type StopTimes, warnOfMistake, workloadOf } from 'zookeeper-client-ts/internal';
+import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
+import { JOBS_MS, type StopTimes, workloadOf } from 'zookeeper-client-ts/internal';
 import { checkTimeout } from '../call/acquire-timeout.ts';
 import { checkLimit, toListenerLimit } from '../call/limited-call.ts';
 import type { CloseQueueOptions } from '../work/queue-lifecycle.ts';
@@ -8,6 +8,7 @@ import type { CloseQueueOptions } from '../work/queue-lifecycle.ts';
 /**
  * `timeoutMs` limits the running jobs, and `signal` only the wait. Without `timeoutMs`, the times of the client's drain
  * apply, if one is under way. The caller may be a listener.
+ * @throws InvalidArgumentError
  */
 export function toStopTimes(
   client: CuratorFramework,
@@ -15,11 +16,11 @@ export function toStopTimes(
 ): StopTimes & { readonly signal: AbortSignal | undefined } {
   if (options?.constructor === Object) checkLimit('close(options)', options);
   if ((options as unknown) === true)
-    warnOfMistake(
-      'close(true) waits for the running jobs: pass { timeoutMs: 0 } to give them back at once',
-      toStopTimes,
+    throw new InvalidArgumentError(
+      'options',
+      'close(true) forces nothing: pass { timeoutMs: 0 } to give the running jobs back at once',
     );
-  const { signal, timeoutMs } = toListenerLimit('close(options)', options);
+  const { signal, timeoutMs } = toListenerLimit(options);
   const workload = workloadOf(client);
   if (timeoutMs === undefined && workload.isDraining) return { ...workload.timeForJobs, signal };
   return { runMs: checkTimeout(timeoutMs === undefined ? JOBS_MS : timeoutMs), cleanUpMs: 0, signal };

@@ -1,17 +1,12 @@
 import { runInNewContext } from 'node:vm';
-import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { json, serialize, string } from '../serializer/serializer.ts';
-
-const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-beforeEach(() => void warnings.mockClear());
-afterAll(() => warnings.mockRestore());
-const told = () => warnings.mock.calls.map(([warning]) => warning.message);
 
 describe.each([
   ['this', (code) => new Function(`return ${code}`)()],
   ['another', (code) => runInNewContext(`(${code})`)],
-])('a value of %s realm', (realm, make) => {
+])('a value of %s realm', (_, make) => {
   it.each([
     ['new Set([1])', 'a Set', '[...set]'],
     ['new (class extends Map { size2 = 1 })()', 'a Map', 'Object.fromEntries'],
@@ -30,13 +25,14 @@ describe.each([
     ['NaN', 'NaN', 'finite'],
     ['-Infinity', '-Infinity', 'finite'],
     ['new Date("never")', 'an invalid Date', 'null'],
-  ])('is stored as before, with one warning: %s', (code, type, remedy) => {
+  ])('is refused: %s', (code, type, remedy) => {
     const value = make(`{ a: 1, list: [{}, { to: ${code} }] }`);
-    const path = `/${realm}/${code}`;
-    for (let count = 0; count < 2; count++)
-      expect(string.deserialize(serialize(json(), path, value))).toBe(JSON.stringify(value));
-    expect(told()).toEqual([expect.stringContaining(`data.list[].to for ${path} is ${type}, which JSON `)]);
-    expect(told()[0].split('which JSON')[1]).toContain(remedy);
+    const write = () => serialize(json(), '/a', value);
+    expect(write).toThrow(
+      expect.objectContaining({ name: 'InvalidArgumentError', argument: 'data.list[1].to', path: '/a' }),
+    );
+    expect(write).toThrow(`its value for /a is ${type}, which JSON `);
+    expect(write).toThrow(remedy);
   });
 
   it.each([
@@ -48,34 +44,18 @@ describe.each([
     'new (class extends Set { toJSON() { return [...this]; } })()',
     'Object.assign(Object.create({ inherited() {} }), { a: 1 })',
     '[new String(""), new Number(1), new Boolean(true)]',
-  ])('causes no warning: %s', (code) => {
-    json().serialize({ to: make(code) });
-    expect(told()).toEqual([]);
+  ])('is stored: %s', (code) => {
+    const value = { to: make(code) };
+    expect(string.deserialize(json().serialize(value))).toBe(JSON.stringify(value));
   });
 });
 
-it('each faulty field is named, and the value itself too', () => {
-  json().serialize({ first: Buffer.of(1), fine: 1, second: { inner: new Set() } });
-  json().serialize(new Set());
-  expect(told().map((text) => text.split(',')[0])).toEqual([
-    'data.first is a Buffer',
-    'data.second.inner is a Set',
-    'data is a Set',
-  ]);
-});
-
-it('keys that look like data are one place, and are not shown', () => {
-  json().serialize({ byUser: { 'ann@example.com': new Set(), 12345: new Set() } });
-  expect(told()).toEqual([expect.stringMatching(/^data\.byUser\[…\] is a Set/)]);
-});
-
-it('endless places of one type cause 50 warnings, and hide no other type', () => {
-  class Endless {
-    read() {}
-  }
-  for (let count = 0; count < 1_000; count++) serialize(json(), `/${count}`, new Endless());
-  serialize(json(), '/after', /a/);
-  expect(told()).toHaveLength(51);
+it.each([
+  [{ fine: 1, first: Buffer.of(1), second: new Set() }, 'data.first: it is a Buffer'],
+  [new Set(), 'data: it is a Set'],
+  [{ byUser: { 'ann@example.com': new Set() } }, 'data.byUser[…]: it is a Set'],
+])('the error names the first faulty field, and hides a key that looks like data: %#', (value, message) => {
+  expect(() => json().serialize(value)).toThrow(message);
 });
 
 it('a getter that can be read only once does not fail the write', () => {
@@ -84,13 +64,14 @@ it('a getter that can be read only once does not fail the write', () => {
   expect(string.deserialize(json().serialize(value))).toBe('{"a":1}');
 });
 
-it('a check that lets a loss pass warns, and one that refuses it does not', () => {
-  json((value) => value).serialize({ passed: new Set() });
+it('a loss is refused also if the check lets it pass', () => {
+  expect(() => json((value) => value).serialize({ passed: new Set() })).toThrow('data.passed: it is a Set');
   expect(() => json(z.any()).serialize({ refused: new Set() })).toThrow('field refused');
-  expect(told()).toEqual([expect.stringMatching(/^data\.passed is a Set/)]);
 });
 
-it('the serializer for text warns of an object, unless that has a text of its own', () => {
-  for (const value of [{ a: 1 }, new URL('file:///a'), 1]) string.serialize(value);
-  expect(told()).toEqual([expect.stringContaining('as the text [object Object]: pass json()')]);
+it('the serializer for text takes only what has a text of its own', () => {
+  for (const value of [{ a: 1 }, Object.create(null), ['a'], Uint8Array.of(1), () => 1, null, undefined])
+    expect(() => string.serialize(value)).toThrow(/^value: the serializer string takes a text, not /);
+  const texts = [new URL('file:///a'), 1, Buffer.from('b')].map((value) => string.deserialize(string.serialize(value)));
+  expect(texts).toEqual(['file:///a', '1', 'b']);
 });

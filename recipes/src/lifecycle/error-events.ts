@@ -43,7 +43,7 @@ export class RecipeEvents<Events extends AnyErrorEvents & EventArgumentsOf<Event
   readonly name: RecipeName;
   readonly #client: CuratorFramework;
 
-  /** @param events the recipe's events besides `error`: a listener for any other name causes a warning */
+  /** @param events the recipe's events besides `error`: a listener for any other name is refused */
   constructor(client: CuratorFramework, name: RecipeName, events: readonly string[] = [], habits?: Habits) {
     super(undefined, undefined, withHabits(new Set([...events, 'error']), habits));
     this.name = name;

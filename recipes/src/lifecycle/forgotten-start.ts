@@ -1,41 +1,48 @@
-/**
- * Emits one process warning for each recipe that is used without `start()`. Such a recipe returns plausible but wrong
- * results, such as the seed or an empty list, and its waits never end.
- */
+/** Refuses the use of a recipe without `start()`. It would return the seed or an empty list, and its waits would never end. */
 import type { Clock, Timer } from 'zookeeper-client-ts';
-import { startOwnTimer, warnOfMistake } from 'zookeeper-client-ts/internal';
-import type { RecipeState } from './recipe-state.ts';
+import { startOwnTimer } from 'zookeeper-client-ts/internal';
+import { type RecipeState, RecipeStateError } from './recipe-state.ts';
 
-const warned = new WeakSet<object>();
-
-/** Call this from methods whose result needs a started recipe. */
-export function warnUnlessStarted(recipe: { readonly path: string; readonly state: RecipeState }, name: string): void {
-  if (recipe.state !== 'LATENT' || warned.has(recipe)) return;
-  warned.add(recipe);
-  warnOfMistake(
-    `the ${name} of ${recipe.path} is used, and nobody has started it: before that it knows and does nothing`,
-    warnUnlessStarted,
-  );
+interface Recipe {
+  readonly path: string;
+  readonly state: RecipeState;
 }
+
+/** Call this from methods whose result needs a started recipe. @throws RecipeStateError */
+export function checkStarted(recipe: Recipe, name: string): void {
+  if (recipe.state === 'LATENT') throw toError(recipe, name);
+}
+
+export { checkStarted as warnUnlessStarted };
+
+const toError = ({ path }: Recipe, name: string): RecipeStateError =>
+  new RecipeStateError(`the ${name} of ${path} is used, and nobody has started it: call start() first`, { path });
 
 const START_EXPECTED_MS = 5_000;
 
-/** The delayed warning for calls that wait, because `start()` may follow shortly. */
+/** For waits and listeners, which `start()` may follow shortly. */
 export class ExpectedStart {
   readonly #clock: Clock;
-  readonly #warn: () => void;
-  readonly #isLatent: () => boolean;
+  readonly #recipe: Recipe;
+  readonly #name: string;
+  readonly #onMissing: ((error: RecipeStateError) => void) | undefined;
   #timer: Timer | undefined;
 
-  constructor(clock: Clock, recipe: { readonly path: string; readonly state: RecipeState }, name: string) {
+  /** @param onMissing rejects the waits, or reports the error if there are only listeners */
+  constructor(clock: Clock, recipe: Recipe, name: string, onMissing?: (error: RecipeStateError) => void) {
     this.#clock = clock;
-    this.#isLatent = () => recipe.state === 'LATENT';
-    this.#warn = () => warnUnlessStarted(recipe, name);
+    this.#recipe = recipe;
+    this.#name = name;
+    this.#onMissing = onMissing;
   }
 
-  /** Starts the timer of the warning. */
+  /** Calls `onMissing` unless the recipe starts or closes within five seconds. */
   expect(): void {
-    if (this.#isLatent()) this.#timer ??= startOwnTimer(this.#clock, START_EXPECTED_MS, this.#warn);
+    if (this.#recipe.state !== 'LATENT') return;
+    this.#timer ??= startOwnTimer(this.#clock, START_EXPECTED_MS, () => {
+      this.#timer = undefined;
+      this.#onMissing?.(toError(this.#recipe, this.#name));
+    });
   }
 
   /** Call this when the recipe starts or closes. */

@@ -3,7 +3,7 @@
  * for room instead of a turn. `semaphore.ts` has the layout and the rules.
  */
 import { CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
-import { BY_RECIPE, bookkeeping, onAbort, unlessAborted } from 'zookeeper-client-ts/internal';
+import { bookkeeping, onAbort, unlessAborted } from 'zookeeper-client-ts/internal';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { Contender } from '../ownership/contender.ts';
 import { lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
@@ -67,7 +67,8 @@ export class LeaseTaker implements LeaseWaiter {
     this.#request = request;
     // Without turns, calls for several leases could each get some, and all give up. With a limit of 1, only one caller can
     // win anyway, and the turn keeps the tokens rising beside a semaphore mutex.
-    const takesTurn = request.mayWait || request.quantity > 1 || parts.limit.getCount() <= 1;
+    // The limit comes first: a count that nobody has started throws.
+    const takesTurn = parts.limit.getCount() <= 1 || request.mayWait || request.quantity > 1;
     this.wanted = takesTurn ? request.quantity : 0;
     this.#leasesPath = joinPath(path, LEASES);
     this.#turnsPath = joinPath(path, 'locks');
@@ -237,7 +238,7 @@ export class LeaseTaker implements LeaseWaiter {
     const { client, data } = this.#parts;
     const { quantity, signal } = this.#request;
     const mode = CreateMode.EPHEMERAL_SEQUENTIAL;
-    const options = { mode, ...BY_RECIPE, data, containers: true, protect: true, storingStat: true, signal } as const;
+    const options = { mode, data, containers: true, protect: true, storingStat: true, signal } as const;
     for (;;) {
       const making = Array.from({ length: quantity - this.#leases.length }, async () => {
         const made = await bookkeeping(client).create(joinPath(this.#leasesPath, LEASE), options);

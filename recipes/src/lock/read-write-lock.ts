@@ -9,14 +9,16 @@
  * - A writer can downgrade without admitting another writer. Its read znode gets the write znode's number
  *   (CURATOR-621), in a transaction that checks the write znode. An upgrade would deadlock, so it is refused at once.
  */
+
 import { CreateMode, type CuratorFramework, hasCode, joinPath, nameOf, ZooKeeperError } from 'zookeeper-client-ts';
-import { BY_RECIPE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { Line } from '../ownership/line.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { isLate, refuseIfStopped } from '../ownership/stopped-counter.ts';
+import { snapshot } from '../serializer/snapshot.ts';
 import { checkLockOptions, FairLock, type LockAcquireOptions, type LockOptions } from './fair-lock.ts';
 
 /** The holder of the read lock asked for the write lock, which would deadlock. Release the read lock first. */
@@ -60,7 +62,7 @@ export class InterProcessReadWriteLock {
     const { data, reentrant } = options;
     this.path = path;
     this.#client = client;
-    this.#data = typeof data === 'string' ? data : data?.slice();
+    this.#data = snapshot(data);
     this.readLock = new FairLock(client, path, {
       data: this.#data,
       reentrant,
@@ -100,7 +102,6 @@ export class InterProcessReadWriteLock {
     Line.of(this.#client, this.path)?.noteDowngrade(nameOf(writing.path));
     const create = writing.op.create(path, {
       mode: CreateMode.EPHEMERAL,
-      ...BY_RECIPE,
       data: this.#data ?? this.#client.lockData,
     });
     try {

@@ -20,6 +20,7 @@
  * - Unknown children among the leases are not counted, except by calls without a turn that come together. (Curator
  *   counts them.)
  */
+
 import { type CuratorFramework, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
 import {
   checkMethods,
@@ -40,6 +41,7 @@ import { readLine } from '../ownership/line-order.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
+import { snapshot } from '../serializer/snapshot.ts';
 import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
 import { type FairLock, scopesOf } from './fair-lock.ts';
 import {
@@ -106,7 +108,7 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
     this.#calls = new LimitedCalls(client, path);
     this.#isFixed = typeof maxLeases === 'number';
     this.#limit = typeof maxLeases === 'number' ? { getCount: () => maxLeases, on: () => () => undefined } : maxLeases;
-    this.#data = data ?? client.lockData;
+    this.#data = snapshot(data) ?? client.lockData;
   }
 
   /**

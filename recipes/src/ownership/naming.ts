@@ -1,6 +1,6 @@
 /** How a contender names its znode, and which children it counts: Curator's way, or that of an older program. */
 import { type CreatedZnode, CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
-import { bookkeeping, CREATOR, PROTECTED_ID, randomUuid } from 'zookeeper-client-ts/internal';
+import { bookkeeping, PROTECTED_ID, randomUuid } from 'zookeeper-client-ts/internal';
 import { toMarkedUuid } from '../children/marked-uuid.ts';
 import { type LineName, type LineUp, lineUp } from './contender-names.ts';
 import { ContenderWarnings } from './contender-warnings.ts';
@@ -38,7 +38,6 @@ export function namingOf(client: CuratorFramework, path: string, options: Naming
       // A create that gave up before the wait does would leave a znode in front of our next one.
       bookkeeping(client).create(joinPath(path, lineName), {
         mode,
-        [CREATOR]: 'recipe',
         data,
         containers: true,
         protect: true,

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FakeServers, settle } from '../fake-client.fixture.ts';
 import { oncePerPeriod } from './once-per-period.ts';
 import { schedule } from './schedule.ts';
@@ -77,49 +77,47 @@ it('stores version 1 of its layout', async () => {
   await stop();
 });
 
-function noteWarnings(): string[] {
-  const warnings: string[] = [];
-  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)));
-  onTestFinished(() => spy.mockRestore());
-  return warnings;
-}
-
 it.each([
   [{ prority: 1 }, /no option "prority".*did you mean priority/],
   [{ id: 'all' }, /gives all its jobs one id/],
-])('warns of a job with %j', async (options, warning) => {
-  const warnings = noteWarnings();
+])('refuses a job with %j', (options, message) => {
   const { framework } = new FakeServers().newClient().start();
-  await schedule(framework, '/job', { everyMs: 60_000 }, { queue: { add: work }, data: 1, ...options })();
-  expect(warnings).toEqual([expect.stringMatching(warning)]);
+  const job = { queue: { add: work }, data: 1, ...options };
+  expect(() => schedule(framework, '/job', { everyMs: 60_000 }, job)).toThrow(message);
 });
 
 describe('a schedule that one process starts twice', () => {
   const HOURLY = { everyMs: 3_600_000 };
-  const newClient = () => new FakeServers().newClient().start();
+  let clients: ReturnType<FakeServers['newClient']>[];
+  beforeEach(() => {
+    clients = [];
+  });
+  const newClient = () => clients[clients.push(new FakeServers().newClient().start()) - 1];
+  const alerts = () => clients.flatMap(({ logged }) => logged.filter((line) => line.startsWith('alert')));
 
-  it('causes one warning, also if the module is loaded anew each time', async () => {
-    const warnings = noteWarnings();
+  it('on new clients is logged once, also if the module is loaded anew each time', async () => {
     for (let count = 0; count < 3; count++) {
       vi.resetModules();
       const loaded = await import('./schedule.ts');
       const stop = loaded.schedule(newClient().framework, '/reloaded', HOURLY, work);
       onTestFinished(() => stop());
     }
-    expect(warnings).toEqual([expect.stringContaining('has started the schedule at /reloaded twice')]);
+    expect(alerts()).toEqual([expect.stringContaining('two clients of this process run the schedule at /reloaded')]);
   });
 
-  it('causes a warning on one client whatever the ids, once that client is started', async () => {
-    const warnings = noteWarnings();
-    const client = new FakeServers().newClient();
-    await using _one = schedule(client.framework, '/latent', { ...HOURLY, id: 'one' }, work);
-    await using _other = oncePerPeriod(client.framework, '/latent', 60_000, work, { id: 'other' });
-    client.start();
-    expect(warnings).toHaveLength(1);
+  it('on one client is refused whatever the ids, until the first is told to close', async () => {
+    const { framework } = new FakeServers().newClient();
+    const first = schedule(framework, '/latent', { ...HOURLY, id: 'one' }, work);
+    const again = () => oncePerPeriod(framework, '/latent', 60_000, work, { id: 'other' });
+    expect(again).toThrow(expect.objectContaining({ code: 'RECIPE_STATE', path: '/latent' }));
+    const closing = first.close();
+    await using _second = again();
+    await closing;
+    await first.close();
+    expect(again).toThrow('already runs a schedule');
   });
 
-  it('causes none after a stop or a closed client, on other servers, or for clients with ids of their own', async () => {
-    const warnings = noteWarnings();
+  it('is not logged after a stop or a closed client, on other servers, or for clients with ids of their own', async () => {
     const [closed, elsewhere] = [newClient(), newClient()];
     elsewhere.zookeeper.connectString = 'other:2181';
     await schedule(newClient().framework, '/quiet', HOURLY, work).close();
@@ -128,6 +126,6 @@ describe('a schedule that one process starts twice', () => {
     await using _one = schedule(newClient().framework, '/quiet', HOURLY, work);
     await using _elsewhere = schedule(elsewhere.framework, '/quiet', HOURLY, work);
     await using _named = schedule(newClient().framework, '/quiet', { ...HOURLY, id: 'named' }, work);
-    expect(warnings).toEqual([]);
+    expect(alerts()).toEqual([]);
   });
 });

@@ -106,7 +106,8 @@ const OPTIONS = withHabits(
  *       report(tick, leadership.signal),
  *     );
  *
- * @throws InvalidArgumentError, also for an invalid expression or an unknown time zone
+ * @throws InvalidArgumentError, also for an invalid expression or an unknown time zone; RecipeStateError if this
+ *   client already runs a schedule at `path`
  */
 export function schedule<T>(
   client: CuratorFramework,

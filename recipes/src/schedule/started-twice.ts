@@ -1,34 +1,48 @@
 /**
- * Warns when one process starts a schedule twice. After a hot reload, the oldest code would keep all ticks.
+ * Notices when one process starts a schedule twice. Only the first start would run the ticks, as after a hot reload.
  *
  * The list is a property of `process`, so a module that is loaded anew finds it, and each simulated process has its own.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { toWarning, warnOfMistake } from 'zookeeper-client-ts/internal';
+import { getOrCreate } from 'zookeeper-client-ts/internal';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 
 /** Other copies of the package read it too. */
-interface Instance {
-  readonly id: string;
-  readonly connectString: string;
-  /** Holds the connection of its client. It is weak, because a test may leave its clients open. */
-  readonly connection: WeakSet<object>;
+interface Schedules {
+  /** The paths, with their namespace, by the connection of their client. It is weak, because a test may leave its clients open. */
+  readonly byClient: WeakMap<object, Set<string>>;
+  /** How many instances of started clients have the same servers, path and id. */
+  readonly counts: Map<string, number>;
 }
 
-/** By the path with its namespace. */
-type Schedules = Map<string, { readonly instances: Set<Instance>; hasWarned: boolean }>;
+const SCHEDULES = Symbol.for('curator-ts.started-schedules');
 
-const SCHEDULES = Symbol.for('curator-ts.schedules');
-
-/** Notes an instance from the start of its client on. Returns the function to call when the instance stops. */
+/**
+ * Notes an instance. Returns the function to call when it stops.
+ * @throws RecipeStateError if this client has another one at the path
+ */
 export function noteInstance(client: CuratorFramework, path: string, id: string): () => void {
-  let forget: (() => void) | undefined;
+  const schedules: Schedules = Reflect.get(process, SCHEDULES) ?? { byClient: new WeakMap(), counts: new Map() };
+  Reflect.set(process, SCHEDULES, schedules);
+  const { connection, namespace } = client.watchScope;
+  const key = namespace.toServer(path);
+  const paths = getOrCreate(schedules.byClient, connection, () => new Set<string>());
+  if (paths.has(key)) {
+    const problem = `this client already runs a schedule at ${path}, and only one of the two would get the ticks`;
+    throw new RecipeStateError(`${problem}: give each its own path, or close the earlier one first`, { path });
+  }
+  paths.add(key);
+  let uncount: (() => void) | undefined;
+  let isStopped = false;
   const stop = (): void => {
+    if (isStopped) return;
+    isStopped = true;
     stopListening();
-    forget?.();
-    forget = undefined;
+    paths.delete(key);
+    uncount?.();
   };
   const look = (): void => {
-    if (client.lifecycle === 'STARTED') forget ??= add(client, path, id);
+    if (client.lifecycle === 'STARTED') uncount ??= count(schedules, client, { path, key, id });
     else if (client.lifecycle === 'STOPPED') stop();
   };
   const stopListening = client.on('lifecycle', look);
@@ -36,28 +50,24 @@ export function noteInstance(client: CuratorFramework, path: string, id: string)
   return stop;
 }
 
-function add(client: CuratorFramework, path: string, id: string): () => void {
-  const schedules: Schedules = Reflect.get(process, SCHEDULES) ?? new Map();
-  Reflect.set(process, SCHEDULES, schedules);
-  const { connection, namespace } = client.watchScope;
-  const key = namespace.toServer(path);
-  const schedule = schedules.get(key) ?? { instances: new Set<Instance>(), hasWarned: false };
-  schedules.set(key, schedule);
-  const { connectString } = client.zookeeper;
-  const instance = { id, connectString, connection: new WeakSet([connection]) };
-  // Two clients with ids of their own are two instances on purpose.
-  const isRepeated = (earlier: Instance) =>
-    earlier.connection.has(connection) || (earlier.id === id && earlier.connectString === connectString);
-  if (!schedule.hasWarned && [...schedule.instances].some(isRepeated)) {
-    schedule.hasWarned = true;
-    const message =
-      `this process has started the schedule at ${path} twice, and the first start keeps running its ticks. After a hot ` +
-      'reload, stop the earlier one. In a test with several instances, give each its own client and id';
-    warnOfMistake(toWarning(message, noteInstance));
+/** Two clients are two instances, as a test wants them. But with one id they may be the code before and after a hot reload. */
+function count(
+  { counts }: Schedules,
+  client: CuratorFramework,
+  { path, key, id }: Readonly<Record<'path' | 'key' | 'id', string>>,
+): () => void {
+  const name = JSON.stringify([client.zookeeper.connectString, key, id]);
+  const earlier = counts.get(name) ?? 0;
+  counts.set(name, earlier + 1);
+  if (earlier === 1) {
+    const line =
+      `two clients of this process run the schedule at ${path}, and the first keeps its ticks. After a hot reload, close ` +
+      'the earlier client. In a test with several instances, give each its own id';
+    client.log('alert', () => ({ line, recipe: 'schedule', path }));
   }
-  schedule.instances.add(instance);
   return () => {
-    schedule.instances.delete(instance);
-    if (schedule.instances.size === 0) schedules.delete(key);
+    const left = (counts.get(name) ?? 1) - 1;
+    if (left === 0) counts.delete(name);
+    else counts.set(name, left);
   };
 }

@@ -5,7 +5,7 @@
  * What must always hold: each znode that this instance may have created is deleted when it leaves.
  */
 import { CreateMode, type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
-import { BY_RECIPE, tryTransaction } from 'zookeeper-client-ts/internal';
+import { tryTransaction } from 'zookeeper-client-ts/internal';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
@@ -92,7 +92,7 @@ export class ListFolder {
     const name = this.#nameOf(keys, id);
     const own = this.#ownListed;
     const ops = own.filter((each) => each !== name).map((each) => op.delete(joinPath(this.path, each)));
-    const options = { ...PLAIN, mode: CreateMode.EPHEMERAL, ...BY_RECIPE, data: keys.data };
+    const options = { ...PLAIN, mode: CreateMode.EPHEMERAL, data: keys.data };
     if (!own.includes(name)) ops.push(op.create(joinPath(this.path, name), options));
     this.#ownNames.add(name);
     this.doubt();

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { type ParsedZooCfg, parseZooCfg as parse, type ZooCfgOptions } from '../config/zoo-cfg.ts';
 import { readJaasFile } from './jaas-file.ts';
-import { warnOfUnknownOptions } from './unknown-options.ts';
+import { checkOptions } from './unknown-options.ts';
 
 const OPTIONS = new Set<keyof ZooCfgOptions>([
   'file',
@@ -19,6 +19,6 @@ const OPTIONS = new Set<keyof ZooCfgOptions>([
  * @throws ConfigError naming the setting and its place
  */
 export function parseZooCfg(text: string, options: Omit<ZooCfgOptions, 'skipsSasl'>): ParsedZooCfg {
-  warnOfUnknownOptions('parseZooCfg(text, options)', options, { names: OPTIONS, start: parseZooCfg });
+  checkOptions('parseZooCfg(text, options)', options, OPTIONS);
   return parse(text, { readJaasFile, ...options, skipsSasl: false }, { resolve });
 }

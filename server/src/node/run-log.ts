@@ -1,4 +1,4 @@
-import { printable } from 'zookeeper-protocol-ts/internal';
+import { emitWarning, printable, surviveFailedOutput } from 'zookeeper-protocol-ts/internal';
 import { AUDIT_LOGGER, VALUE_LENGTH_MAX } from '../admin/audit-log.ts';
 import type { RunLog, RunLogFields, RunLogLevel } from '../ports.ts';
 import type { LineOutput } from './run-log-output.ts';
@@ -109,7 +109,7 @@ function printableEntry(line: string, fields: RunLogFields): { line: string; fie
 export function withoutFailures(runLog: RunLog): RunLog {
   let hasFailed = false;
   const onFailure = (error: unknown): void => {
-    if (!hasFailed) process.emitWarning(`the run log of a ZooKeeper server fails, and the server goes on: ${error}`);
+    if (!hasFailed) emitWarning(`the run log of a ZooKeeper server fails, and the server goes on: ${error}`);
     hasFailed = true;
   };
   const guarded = (level: Level, givenLine: string, givenFields: RunLogFields = {}): void => {
@@ -122,6 +122,7 @@ export function withoutFailures(runLog: RunLog): RunLog {
     } catch (error) {
       onFailure(error);
     }
+    surviveFailedOutput();
   };
   return {
     debug: (line) => guarded('debug', line),

@@ -46,7 +46,7 @@ export const CLUSTER_OPTIONS: ReadonlySet<keyof TestingClusterOptions> = new Set
   ...SECURITY_OPTIONS,
 ]);
 
-/** The options that go to each member as they are. Unknown ones stay out: the warning has said that they are ignored. */
+/** The options that go to each member as they are. */
 export const securityOf = (options: TestingClusterOptions): SecurityOptions =>
   Object.fromEntries(SECURITY_OPTIONS.map((name) => [name, options[name]]));
 

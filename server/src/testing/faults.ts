@@ -1,7 +1,7 @@
 import { ErrorCode, type ErrorCodeName, JuteReader, MarshallingError, OpCode, operations } from 'zookeeper-protocol-ts';
 import { OFFERS_PATH, readReplyLimit, shareClasses } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config/config.ts';
-import { warnOfUnknownOptions } from '../node/unknown-options.ts';
+import { checkOptions } from '../node/unknown-options.ts';
 
 /** Operations by the client's method names. A transaction also matches each operation in it. */
 const OPERATIONS = {
@@ -139,10 +139,7 @@ export class Faults {
     // With a path in the place of the object, the fault would hit all paths.
     if (typeof requests !== 'object')
       throw new ConfigError(`requests are chosen by { path }, not by a ${typeof requests}`);
-    warnOfUnknownOptions(`${isOnce ? 'next' : 'every'}(operation, requests)`, requests, {
-      names: REQUEST_OPTIONS,
-      start: this.choose,
-    });
+    checkOptions(`${isOnce ? 'next' : 'every'}(operation, requests)`, requests, REQUEST_OPTIONS);
     const { path } = requests;
     const types = typesOf(operation);
     const below = path === undefined || path === '/' ? '/' : `${path}/`;

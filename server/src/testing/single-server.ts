@@ -5,7 +5,7 @@ import { completeConfig, type ServerConfig } from '../config/config.ts';
 import type { ServerTlsOptions } from '../config/tls-options.ts';
 import type { OpenFolders } from '../node/data-folders.ts';
 import { endWithTestRun } from '../node/test-run.ts';
-import { SERVER_OPTIONS, warnOfUnknownOptions } from '../node/unknown-options.ts';
+import { checkOptions, SERVER_OPTIONS } from '../node/unknown-options.ts';
 import type { Address, Clock, RunLog } from '../ports.ts';
 import { type SavedZnode, saveTree } from '../request/prepare-tree.ts';
 import { Faults, type FaultyRequests, type TestingOperation, type TestingRequests } from './faults.ts';
@@ -90,10 +90,7 @@ export class TestingServer implements AsyncDisposable {
    * @throws ConfigError, StorageError as a server does; Error with a system code when the port can't be opened
    */
   static async start(options: TestingServerOptions = {}): Promise<TestingServer> {
-    warnOfUnknownOptions('TestingServer.start(options)', options, {
-      names: new Set([...SERVER_OPTIONS, 'clock']),
-      start: TestingServer.start,
-    });
+    checkOptions('TestingServer.start(options)', options, new Set([...SERVER_OPTIONS, 'clock']));
     const server = new TestingServer(options, await withCertificate(options.tls, options.clientPortAddress));
     await server.start();
     return server;

@@ -1,7 +1,7 @@
 import { shareClasses, TEST_TIME, type TestTime } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config/config.ts';
 import { SystemClock } from '../node/time/system-clock.ts';
-import { warnOfUnknownOptions } from '../node/unknown-options.ts';
+import { checkOptions } from '../node/unknown-options.ts';
 import { Timeline } from './time/timeline.ts';
 import { roundUp } from './time/timers.ts';
 
@@ -55,7 +55,7 @@ export class TestingClock {
     if (typeof options !== 'object' || isDate(options)) {
       throw new ConfigError('new TestingClock(options) takes an object: pass a start date as { now: date }');
     }
-    warnOfUnknownOptions('new TestingClock(options)', options, { names: CLOCK_OPTIONS, start: toStartMs });
+    checkOptions('new TestingClock(options)', options, CLOCK_OPTIONS);
     const now = options?.now;
     const startMs = now === undefined ? new SystemClock().wallTime() : toStartMs(now);
     this.#wallOriginMs = roundUp(startMs) - this.#timeline.now();
@@ -100,7 +100,7 @@ export class TestingClock {
     if (!Number.isFinite(ms) || ms < 0) {
       throw new RangeError(`clock.advance(ms): ${String(ms)} is not a finite number of 0 or more`);
     }
-    warnOfUnknownOptions('clock.advance(ms, options)', options, { names: ADVANCE_OPTIONS, start: this.advance });
+    checkOptions('clock.advance(ms, options)', options, ADVANCE_OPTIONS);
     const { waitForHandlers = false, handlerTimeoutMs = HANDLER_TIMEOUT_MS } = options ?? {};
     if (typeof waitForHandlers !== 'boolean') {
       throw new ConfigError(`clock.advance: waitForHandlers takes a boolean, not a ${typeof waitForHandlers}`);

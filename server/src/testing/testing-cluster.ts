@@ -6,7 +6,7 @@ import type { Database } from '../database.ts';
 import { Ensemble, type Member } from '../ensemble.ts';
 import type { OpenFolders } from '../node/data-folders.ts';
 import { SystemClock } from '../node/time/system-clock.ts';
-import { warnOfUnknownOptions } from '../node/unknown-options.ts';
+import { checkOptions } from '../node/unknown-options.ts';
 import type { Role } from '../peer/contract.ts';
 import type { Address, Clock, Network } from '../ports.ts';
 import { type SavedZnode, saveTree } from '../request/prepare-tree.ts';
@@ -110,10 +110,7 @@ export class TestingCluster implements AsyncDisposable {
    * @throws ConfigError for an impossible number of servers; ConfigError, StorageError as a server does
    */
   static async start(voters = 3, options: TestingClusterOptions = {}): Promise<TestingCluster> {
-    warnOfUnknownOptions('TestingCluster.start(voters, options)', options, {
-      names: CLUSTER_OPTIONS,
-      start: TestingCluster.start,
-    });
+    checkOptions('TestingCluster.start(voters, options)', options, CLUSTER_OPTIONS);
     checkSize(voters, options.observers ?? 0);
     const cluster = new TestingCluster(voters, options, await withCertificate(options.tls, undefined));
     try {
@@ -190,7 +187,7 @@ export class TestingCluster implements AsyncDisposable {
    * @throws TestingClusterStateError after 30 s
    */
   async newLeader(options: { readonly not: number }): Promise<number> {
-    warnOfUnknownOptions('newLeader(options)', options, { names: new Set(['not']), start: this.newLeader });
+    checkOptions('newLeader(options)', options, new Set(['not']));
     const { not } = options;
     if (typeof not !== 'number') throw new ConfigError('newLeader({ not }) needs the number of a server');
     this.#server(not);

@@ -11,7 +11,7 @@ const PROPERTIES = [
   PORTS,
   Symbol.for('zookeeper-client-ts.closeOnSignals'),
   Symbol.for('curator-ts.latest-error'),
-  Symbol.for('curator-ts.schedules'),
+  Symbol.for('curator-ts.started-schedules'),
   Symbol.for('curator-ts.unprinted-losses'),
 ];
 const CHAINED = [

@@ -98,16 +98,14 @@ it('an argument that is given and undefined is refused', async () => {
   expect(() => client.watches().remove(missing)).toThrow('watcher');
 });
 
-it('a flag that would be misread is refused; other values work, with a warning', async () => {
+it('a flag that is no boolean is refused', async () => {
   const client = await connected();
   await client.ensurePath('/a/b');
-  for (const text of ['false', '0', 'No', ' off'] as never[]) {
+  for (const text of ['false', '0', 'true', 0, 1] as never[]) {
     await expect(client.delete('/a', { children: text })).rejects.toMatchObject({ argument: 'children' });
     await expect(client.create('/a', { orSetData: text })).rejects.toMatchObject({ argument: 'orSetData' });
   }
-  await expect(client.delete('/a', { children: 0 as never })).rejects.toMatchObject({ code: 'NOT_EMPTY' });
-  await client.delete('/a', { children: 'true' as never });
-  expect(warnings).toEqual([expect.stringMatching(/children.*a number/), expect.stringMatching(/children.*a string/)]);
+  expect(await client.getChildren('/a')).toEqual(['b']);
 });
 
 it('a tree with a protected znode is refused before anything is deleted', async () => {

@@ -1,7 +1,7 @@
 /** Whatever has `on` is an emitter for RxJS and for Node. */
-import { once } from 'node:events';
+import { on, once } from 'node:events';
 import { firstValueFrom, fromEvent } from 'rxjs';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import * as zk from 'zookeeper-client-ts';
 import * as recipes from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
@@ -76,10 +76,8 @@ it('each exported class with `on` has a row', () => {
 });
 
 it.each(Object.entries(ROWS))(
-  '%s serves fromEvent and once, and removes listeners',
+  '%s serves fromEvent, once and on, removes listeners in a chain, and refuses an unknown event',
   async (_, [make, event, cause]) => {
-    const warn = vi.spyOn(process, 'emitWarning');
-    onTestFinished(() => warn.mockRestore());
     await using server = await TestingServer.start({ extendedTypesEnabled: true });
     await using client = await zk.connect(server.connectString);
     client.on('error', () => undefined);
@@ -89,10 +87,14 @@ it.each(Object.entries(ROWS))(
       source[add](event, removed)();
       for (const remove of ['off', 'removeListener']) {
         source[add](event, removed);
-        source[remove](event, removed);
+        expect(source[remove](event, removed)).toBe(source);
       }
     }
-    await Promise.all([firstValueFrom(fromEvent(source, event)), once(source, event), cause(source, client)]);
-    expect([removed.mock.calls, warn.mock.calls]).toEqual([[], []]);
+    expect(() => source.on('misspelt', removed)).toThrow(/^event: there is no event "misspelt"/);
+    const loop = on(source, event);
+    const heard = [firstValueFrom(fromEvent(source, event)), once(source, event), loop.next()];
+    await Promise.all([...heard, cause(source, client)]);
+    await loop.return();
+    expect(removed).not.toHaveBeenCalled();
   },
 );

@@ -9,6 +9,8 @@ export interface PublicCall {
   readonly method: string;
   /** The names of the parameters before the options. */
   readonly parameters: readonly string[];
+  /** Of all options. */
+  readonly names: readonly string[];
   readonly required: readonly string[];
   readonly flags: readonly string[];
   readonly numbers: readonly string[];
@@ -67,6 +69,7 @@ export function publicCalls(entries: readonly string[]): (PublicCall & { readonl
         return {
           ...call,
           parameters: parameters.slice(0, -1).map(({ name }) => name),
+          names: names(() => true),
           required: names((option) => !isOptional(option)),
           flags: names(takes(ts.TypeFlags.BooleanLike)),
           numbers: names((option) => takes(ts.TypeFlags.NumberLike)(option) && !takes(ts.TypeFlags.String)(option)),

@@ -1,6 +1,6 @@
 /**
  * Calls every public function, constructor and method that takes options, as JavaScript might: with a number, a text, a function, a
- * misspelt option, and text for each flag and number. None may go on silently. The calls come from the published types, so a new one
+ * misspelt option, and text for each flag and number. Each must be refused. The calls come from the published types, so a new one
  * is covered by itself; at most it needs a sample below.
  */
 // biome-ignore-all lint/suspicious/noExplicitAny: these are the calls that types forbid
@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { firstValueFrom, isObservable } from 'rxjs';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import * as clients from 'zookeeper-client-ts';
 import * as clientRx from 'zookeeper-client-ts/rx';
 import * as recipes from 'zookeeper-recipes-ts';
@@ -40,7 +40,7 @@ const NOT_CALLED = [
   /^(validatePath|checkSignalOption)$/,
 ];
 
-/** They ignore what events and timers pass, but warn of a number that looks like a time limit. */
+/** They ignore what events and timers pass, and take a number that is no exit code for their time limit. */
 const LENIENT = ['start', 'close', 'release', 'ack', 'requeue', 'reject', 'complete', 'fail'];
 
 /** Their path is that of an item of the queue. */
@@ -56,7 +56,6 @@ const CALLS = ALL.filter(({ title }) => !NOT_CALLED.some((pattern) => pattern.te
 type Call = (typeof ALL)[number];
 
 const folder = mkdtempSync(join(tmpdir(), 'wrong-options-'));
-const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
 let server: testing.TestingServer;
 let client: clients.CuratorFramework;
 let results: Promise<any>[] = [];
@@ -76,7 +75,6 @@ afterEach(async () => {
 });
 afterAll(async () => {
   await server.close();
-  warnings.mockRestore();
   rmSync(folder, { recursive: true });
 });
 
@@ -203,15 +201,18 @@ async function instanceFor({ owner, entry, method }: Call): Promise<any> {
 }
 
 /** Options are checked at the call: one that has not objected after a round trip has taken them. */
-async function outcomeOf(call: Call, options: unknown): Promise<'refuses' | 'warns' | 'goes on'> {
+async function outcomeOf(
+  call: Call,
+  options: unknown,
+): Promise<'throws' | 'rejects' | 'aborts' | 'returns' | 'goes on'> {
   const exported = MODULES[call.entry][call.owner];
   const target = call.kind === 'method' ? await instanceFor(call) : exported;
   const given = [...argumentsOf(call), options];
   if (TAKE_AN_ITEM.includes(call.title)) given[0] = await target.schedule(Buffer.from('1'), new Date());
-  warnings.mockClear();
+  let returned: any;
   const result = (async () => {
     if (call.kind === 'constructor') return new target(...given);
-    const returned = call.kind === 'function' ? target(...given) : target[call.method](...given);
+    returned = call.kind === 'function' ? target(...given) : target[call.method](...given);
     // A setter may still replace a value, so a builder checks them last.
     if (call.method === 'builder') return returned.connectString(server.connectString).build();
     // A stream does nothing before its first step.
@@ -219,13 +220,14 @@ async function outcomeOf(call: Call, options: unknown): Promise<'refuses' | 'war
     return returned?.[Symbol.asyncIterator]?.().next() ?? returned;
   })();
   results.push(result);
-  const hasWarned = warnings.mock.calls.length > 0;
-  let isRefused = false;
-  result.catch((error) => {
-    isRefused = ['InvalidArgumentError', 'ConfigError', 'TlsSettingError'].includes(error?.name);
-  });
+  let error: any;
+  result.catch((thrown) => (error = thrown));
   await client.sync('/');
-  return isRefused ? 'refuses' : hasWarned ? 'warns' : 'goes on';
+  const isAsync = returned instanceof Promise;
+  if (['InvalidArgumentError', 'ConfigError', 'TlsSettingError'].includes(error?.name))
+    return isAsync ? 'rejects' : 'throws';
+  if (error?.code === 'OWNERSHIP_LOST') return 'aborts';
+  return isAsync ? 'goes on' : 'returns';
 }
 
 it('finds the calls, with their flags and numbers', () => {
@@ -240,18 +242,32 @@ it.each(CALLS.map((call) => [call.title, call] as const))('%s', async (_, call) 
     const outcome = await outcomeOf(call, options);
     if (!accepted.includes(outcome)) silent.push(`${what}: ${outcome}`);
   };
-  await check('right options', optionsOf(call), 'goes on');
+  const usual = await outcomeOf(call, optionsOf(call));
+  expect(['goes on', 'returns']).toContain(usual);
+  // A call that returns a promise never throws.
+  const refusal = usual === 'goes on' ? 'rejects' : 'throws';
+  await check('an unknown option that is undefined', { ...optionsOf(call), unset: undefined }, usual);
   if (call.kind === 'method' && LENIENT.includes(call.method)) {
-    for (const passed of [0, 'SIGTERM', null, new Event('abort')]) await check(String(passed), passed, 'goes on');
-    if (call.numbers.includes('timeoutMs')) await check('a bare limit', 200 + count++, 'warns');
+    if (call.method === 'start' && usual === 'goes on' && call.names.includes('signal'))
+      await check('misspelt', { misspelt: 1 }, refusal);
+    for (const passed of [0, 1, 5000, 'SIGTERM', null, new Event('abort')]) await check(String(passed), passed, usual);
   } else {
-    for (const wrong of [5, 'text', nothing]) await check(typeof wrong, wrong, 'refuses', 'warns');
-    await check('misspelt', { ...optionsOf(call), [`misspelt${count++}`]: 1 }, 'refuses', 'warns');
+    for (const wrong of [5, 'text', nothing]) await check(typeof wrong, wrong, refusal);
+    await check('misspelt', { ...optionsOf(call), misspelt: 1 }, refusal);
   }
-  for (const name of call.flags) await check(name, { ...optionsOf(call), [name]: 'false' }, 'refuses');
-  // A builder warns of any `timeoutMs`, but only once in a process.
+  for (const name of call.flags) await check(name, { ...optionsOf(call), [name]: 'true' }, refusal);
+  // A builder takes no `timeoutMs`.
   const unchecked = call.method === 'builder' ? ['timeoutMs'] : READ_AS_TEXT;
   for (const name of call.numbers.filter((each) => !unchecked.includes(each)))
-    await check(name, { ...optionsOf(call), [name]: '2' }, 'refuses', 'warns');
+    await check(name, { ...optionsOf(call), [name]: '2' }, refusal);
+  if (call.names.includes('signal') && usual === 'goes on' && call.required.length === 0) {
+    const lock = await recipes.lockManager(client, newPath()).request('a', (granted) => granted);
+    const held = await new recipes.InterProcessMutex(client, newPath()).acquire();
+    await held.release();
+    const ofSignal = await outcomeOf(call, { signal: held.signal });
+    const mayCollide = call.names.some((name) => ['id', 'name', 'mode'].includes(name));
+    for (const handle of [lock, held])
+      await check(`the signal of ${handle.constructor.name}`, handle, ofSignal, ...(mayCollide ? [refusal] : []));
+  }
   expect(silent.join(', ')).toBe('');
 });

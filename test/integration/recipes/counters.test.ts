@@ -531,20 +531,6 @@ describe('SharedValue and SharedCount', () => {
     expect(String((await client.getData('/json')).data)).toBe('{"a":1}');
   });
 
-  it('warns by name of one that is read, and never started', async () => {
-    const warnings: string[] = [];
-    const listen = (warning: Error) => warnings.push(warning.message);
-    process.on('warning', listen);
-    const client = await newClient();
-    const started = new SharedCount(client, '/started', 1);
-    const starting = started.start();
-    expect([started.getCount(), new SharedCount(client, '/forgotten', 2).getCount()]).toEqual([1, 2]);
-    await starting;
-    await started.close();
-    await expect.poll(() => warnings).toEqual([expect.stringContaining('the SharedCount of /forgotten')]);
-    process.off('warning', listen);
-  });
-
   it('wrong use is refused: written before it is started, started twice, written when it is closed', async () => {
     const client = await newClient();
     const count = new SharedCount(client, '/n', 4);

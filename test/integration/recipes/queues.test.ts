@@ -723,7 +723,7 @@ describe('onMessage', () => {
     await expect.poll(() => finish.size).toBe(2);
     const closed = vi.fn();
     const closing = queue.close().then(closed);
-    expect(() => queue.close({ timeoutMs: -1 })).toThrow(/timeoutMs/);
+    await expect(queue.close({ timeoutMs: -1 })).rejects.toThrow(/timeoutMs/);
     const closingSoon = queue.close({ timeoutMs: 300 });
     finish.get('a')?.();
     await expect.poll(() => childrenOf(client, '/queue')).toEqual(['queue-0000000001', 'queue-0000000002']);

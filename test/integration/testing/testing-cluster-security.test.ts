@@ -1,6 +1,6 @@
 /** Who gets into a testing cluster, on each member and after a change of leader. */
 // @module-tag long
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { CREATOR_ALL_ACL, connect, ZooKeeper } from 'zookeeper-client-ts';
 import { createCertificateAuthority, TestingCluster } from 'zookeeper-server-ts/testing';
 
@@ -94,8 +94,6 @@ it.each([{ sasl: true }, { tls: 'yes' }, { tls: { clientAuth: 'maybe' } }, { cli
   (options) => expect(TestingCluster.start(3, options as never)).rejects.toMatchObject({ code: 'CONFIG' }),
 );
 
-it.each(['quorumTls', 'secureClientPort'])('a cluster warns that it has no option %s', async (name) => {
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  await using _cluster = await TestingCluster.start(1, { [name]: 0 });
-  expect(warn.mock.calls.join()).toContain(`has no option "${name}"`);
+it.each(['quorumTls', 'secureClientPort'])('a cluster refuses the option %s', async (name) => {
+  await expect(TestingCluster.start(1, { [name]: 0 })).rejects.toThrow(`has no option "${name}"`);
 });

@@ -6,7 +6,6 @@ import * as cron from '../../../recipes/src/habits/cron.ts';
 import * as redlock from '../../../recipes/src/habits/redlock.ts';
 import { readPublishedTypes } from '../../support/published-types.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
-import { noteWarnings } from './warnings.fixture.ts';
 
 const { InterProcessMultiLock, InterProcessMutex, InterProcessReadWriteLock, JobQueue, lockManager, schedule } =
   recipes;
@@ -30,8 +29,9 @@ async function perform(program) {
 }
 
 async function inHandler(queue, handler) {
-  queue.work((job) => void (job.data === 0 && handler(job)), { attempts: 1 });
-  await (await queue.add(0)).result();
+  const worker = queue.work((job) => void (job.data === 0 && handler(job)), { attempts: 1 });
+  queue.on('error', idle);
+  await (await queue.add(0)).result().finally(worker);
 }
 
 /** Each table of options, with the calls that consult it. */
@@ -88,25 +88,15 @@ describe('the tables', () => {
     expect([...named].filter((name) => !known.has(name))).toEqual([]);
   });
 
-  const { EDIT_ALL_HABITS: refusing, ...warning } = CALLS;
-
-  it.each(refusing)('answer each option of a bulk call with a refusal: call %#', async (call) => {
-    const rows = [...TABLES.EDIT_ALL_HABITS.advice];
+  it.each(rowsOf(CALLS))('refuse each option or event with its advice: %s, call %i', async (table, _, call) => {
+    const rows = [...TABLES[table].advice];
     const answers = [];
     await perform(async (parts) => {
-      for (const [name] of rows)
-        answers.push(
-          await call(parts, { [name]: 1 }).catch(({ message }) => /(\w+): .*?: (.*)/.exec(message)?.slice(1)),
-        );
+      for (const [name] of rows) {
+        const error = await Promise.try(call, parts, { [name]: 1 }).catch((thrown) => thrown);
+        answers.push(/"(.+?)".*?: (.*)/.exec(error?.message)?.slice(1));
+      }
     });
-    expect(answers).toEqual(rows);
-  });
-
-  it.each(rowsOf(warning))('answer each option or event: %s, call %i', async (table, _, call) => {
-    const warnings = noteWarnings();
-    const rows = [...TABLES[table].advice];
-    await perform((parts) => call(parts, Object.fromEntries(rows.map(([name]) => [name, 1]))));
-    const answers = warnings.map((text) => /"(.+?)".*?: (.*)/.exec(text)?.slice(1));
     expect(answers).toEqual(rows);
   });
 });
@@ -155,29 +145,10 @@ describe("BullMQ's add", () => {
     });
   });
 
-  it('without options stores the name, with a warning that says so', async () => {
-    const warnings = noteWarnings();
-    const job = await perform(async ({ queue }) => queue.getJob((await queue.add('welcome', { to: 'ann' })).id));
-    expect(job.data).toBe('welcome');
-    expect(warnings.at(-1)).toMatch(/stores the text as the job's data.*jobs have no names/);
-  });
-
   it.each([[undefined], [0], [['a']], [new Map()], [{ request: 1 }]])(
     'is not seen in a text with an id, which a caller follows with %j',
     async (third) => {
       expect(await perform(({ queue }) => queue.add('text', { id: 'a' }, third))).toMatchObject({ id: 'a' });
     },
   );
-});
-
-it('close(true) warns that it waits', async () => {
-  const warnings = noteWarnings();
-  await perform(({ queue }) => queue.close(true));
-  expect(warnings).toEqual([expect.stringContaining('pass { timeoutMs: 0 }')]);
-});
-
-it("a handler with BullMQ's token and signal warns that the job has them", async () => {
-  const warnings = noteWarnings();
-  await perform(({ queue }) => queue.work((_job, _token, _signal) => undefined)());
-  expect(warnings).toEqual([expect.stringContaining('read job.token and job.signal')]);
 });

@@ -1,8 +1,7 @@
-/** Each place that stores a program's value as JSON warns of what is lost. `json/losses.test.ts` has the types. */
+/** Each place that stores a program's value as JSON refuses what would be lost. `json/losses.test.ts` has the types. */
 import { expect, it } from 'vitest';
 import * as recipes from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
-import { noteWarnings } from './warnings.fixture.ts';
 
 const value = { to: new Set(['ann']) };
 const serializer = recipes.json();
@@ -11,8 +10,9 @@ const shared = (client, path) => new recipes.SharedValue(client, path, 0, { seri
 
 async function runOne(client, path, handler) {
   const queue = jobs(client, path);
-  queue.work((job) => job.data === 0 && handler(job, queue));
-  await (await queue.add(0)).result();
+  queue.on('error', () => undefined);
+  queue.work((job) => job.data === 0 && handler(job, queue), { attempts: 1 });
+  return await (await queue.add(0)).result();
 }
 
 async function register(client, path, instance) {
@@ -49,23 +49,41 @@ const PLACES = [
   ['payload', 'data.payload.to', (client, path) => register(client, path, { payload: value })],
 ];
 
-it.each(PLACES)('%s names %s and its path', async (name, place, write) => {
-  const warnings = noteWarnings();
+it.each(PLACES)('%s names %s', async (name, place, write) => {
   const run = await connected();
-  await run.perform(() => write(run.client, `/lossy-${name}`));
-  expect(warnings).toEqual([expect.stringMatching(`^${place} for /lossy-${name}\\S* is a Set, `)]);
+  await expect(run.perform(async () => write(run.client, `/lossy-${name}`))).rejects.toThrow(
+    RegExp(`${place}: .* is a Set, `),
+  );
 });
 
-it("a payload that is a Map warns also with Java's class", async () => {
-  const warnings = noteWarnings();
+it("a payload that is a Map is refused also with Java's class", async () => {
   const run = await connected();
-  await run.perform(() => register(run.client, '/java', { payload: new Map(), payloadClass: 'java.util.HashMap' }));
-  expect(warnings).toEqual([expect.stringMatching(/^data\.payload is a Map/)]);
+  const instance = { payload: new Map(), payloadClass: 'java.util.HashMap' };
+  await expect(run.perform(() => register(run.client, '/java', instance))).rejects.toThrow(
+    /^data\.payload: it is a Map/,
+  );
 });
 
 it('a handler may return the job that it has added', async () => {
-  const warnings = noteWarnings();
   const run = await connected();
-  await run.perform(() => runOne(run.client, '/chain', (_, queue) => queue.add(1)));
-  expect(warnings).toEqual([]);
+  expect(await run.perform(() => runOne(run.client, '/chain', (_, queue) => queue.add(1)))).toMatchObject({
+    outcome: 'added',
+  });
+});
+
+it('a job whose result would be lost is done, runs once and keeps the rest of it, and the log says so once', async () => {
+  const lines = [];
+  const note = (line) => void lines.push(line);
+  const run = await connected({ logger: { debug() {}, info() {}, warn: note, error: note } });
+  const queue = jobs(run.client, '/results');
+  let runs = 0;
+  const done = await run.perform(async () => {
+    queue.work(() => ({ ...value, run: ++runs }));
+    for (const data of [1, 2]) await expect((await queue.add(data)).result()).rejects.toThrow('result.to');
+    return queue.getJobs('done');
+  });
+  expect(done.map(({ result }) => result.run).sort()).toEqual([1, 2]);
+  expect(lines.filter((line) => line.includes('result'))).toEqual([
+    expect.stringMatching(/is done, but result\(\) rejects.* is a Set/),
+  ]);
 });

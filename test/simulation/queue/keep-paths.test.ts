@@ -110,5 +110,5 @@ it.each([
 
 it("refuses the text 'false' for keepPaths", async () => {
   const { client } = await connected();
-  expect(() => new DistributedQueue(client, PATH, { keepPaths: 'false' })).toThrow(/keepPaths.*pass a boolean/);
+  expect(() => new DistributedQueue(client, PATH, { keepPaths: 'false' })).toThrow(/keepPaths.*true or false/);
 });

@@ -1,4 +1,4 @@
-/** No recipe grows a session beyond the end that Apache's servers can read. */
+/** Neither a program nor a recipe grows a session beyond the end that Apache's servers can read. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { type ConnectOptions, CREATOR_ALL_ACL, CreateMode, type CuratorFramework } from 'zookeeper-client-ts';
@@ -52,13 +52,16 @@ describe('where a member may be Apache,', () => {
       const other = await full.stage.connect();
       await other.run(() => new recipes.DistributedQueue(other.client, '/items', { serializer }).put('item'));
       await full.fill();
-      await full.create(long('last', 80_000));
+      await full.create(long('last', 96_040));
       filledBytes = await full.ownedBytes();
     });
     afterAll(() => expect(full.states).toEqual([]));
 
     const instance = { name: 'api', id: 'a', address: 'host', port: 1, registrationTimeUTC: 0 };
     it.each<[string, (client: CuratorFramework) => unknown]>([
+      ['a program', (client) => client.create('/own', { mode: 'EPHEMERAL' })],
+      ['a transaction', (client) => client.transaction([client.op.create('/own', { mode: 'EPHEMERAL' })])],
+      ['the plain session', (client) => client.zookeeper.create('/own', { mode: CreateMode.EPHEMERAL })],
       ['a mutex', (client) => new recipes.InterProcessMutex(client, '/mutex').acquire()],
       ['a plain name', (client) => new recipes.InterProcessMutex(client, '/plain', { plainName: 'n-' }).acquire()],
       ['a reader', (client) => new recipes.InterProcessReadWriteLock(client, '/read').readLock.acquire()],
@@ -91,7 +94,7 @@ describe('where a member may be Apache,', () => {
       await run(async () => (recipe as AsyncDisposable | undefined)?.[Symbol.asyncDispose]?.());
       expect(errors[0]).toMatchObject({
         code: 'EPHEMERAL_LIMIT',
-        message: expect.stringMatching(/2064382 bytes.*raise jute.maxbuffer.*frameBytesMax/),
+        message: expect.stringMatching(/2096126 bytes.*raise jute.maxbuffer.*frameBytesMax/),
       });
       expect(await full.ownedBytes()).toBe(filledBytes);
     });
@@ -108,15 +111,6 @@ describe('where a member may be Apache,', () => {
     expect((await run(() => acquire(99))).isHeld()).toBe(true);
   });
 
-  it("a program's own creates pass the limit, with one warning", async () => {
-    const { fill, create, warnings, ownedBytes } = await start(READS_ALL);
-    await fill();
-    expect(warnings).toEqual([]);
-    for (const name of ['a', 'b']) await create(long(name));
-    expect(await ownedBytes()).toBeGreaterThan(APACHE_BYTES_MAX);
-    expect(warnings).toEqual([expect.stringContaining('jute.maxbuffer')]);
-  });
-
   it("a transaction is refused if the identities for its ACLs 'auth' would make it unreadable", async () => {
     const authorization = ['a', 'b'].map((name) => ({ scheme: 'digest', auth: `${name.repeat(5000)}:password` }));
     const { client, run } = await start({ authorization });
@@ -129,7 +123,7 @@ describe('where a member may be Apache,', () => {
     const { fill, lock } = await start({ frameBytesMax: 1_100_000 });
     await fill();
     await lock(long('a'));
-    await expect(lock(long('b'))).rejects.toThrow('2167232 bytes');
+    await expect(lock(long('b'))).rejects.toThrow('2198976 bytes');
   });
 
   it('znodes that another client has deleted do not count', async () => {
@@ -160,7 +154,7 @@ describe('where a member may be Apache,', () => {
     });
     const creating = run(() => client.zookeeper.create(`/parent${long('lost', 10_000)}`, { mode }));
     await expect(creating).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
-    const outcome = await lock(long('a', 60_000)).catch((error) => error.code);
+    const outcome = await lock(long('a', 90_000)).catch((error) => error.code);
     expect(outcome === 'EPHEMERAL_LIMIT').toBe(isRefused);
   });
 

@@ -112,11 +112,9 @@ describe('recipes', () => {
     expect(spies.flatMap((spy, index) => spy.mock.calls.map(() => names[index]))).toEqual(['exists']);
   });
 
-  it('a listener for an event that a cache does not have causes a warning', async () => {
+  it('a listener for an event that a cache does not have is refused', async () => {
     const { client } = await connected();
-    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    new PathChildrenCache(client, '/a').on('childAdd', () => undefined);
-    expect(String(warn.mock.calls[0]?.[0])).toMatch(/"childAdd".*childAdded/);
+    expect(() => new PathChildrenCache(client, '/a').on('childAdd', () => undefined)).toThrow(/"childAdd".*childAdded/);
   });
 });
 

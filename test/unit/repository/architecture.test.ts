@@ -77,13 +77,15 @@ const machine = [
   /^recipes\/src\/telemetry\/(diagnostics|subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
   /^client\/src\/async-scopes\.ts$/,
+  // The standard streams: a line that can't be written must not end the process.
+  /^protocol\/src\/failed-output\.ts$/,
   // nextTick: the end of the present event. It depends on no time.
   /^client\/src\/events\/turn-end\.ts$/,
   // Kerberos libraries are asynchronous, and nonces must be unpredictable.
   /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/login-options)\.ts$/,
   // createRequire: a bundle looks for a Prometheus package beside the program.
   /^recipes\/src\/telemetry\/prometheus-library\.ts$/,
-  // process: the schedules of all copies of the package. It only warns.
+  // process: the schedules of all copies of the package.
   /^recipes\/src\/schedule\/started-twice\.ts$/,
   // networkInterfaces: where others can reach this machine.
   /^recipes\/src\/discovery\/local-address\.ts$/,
@@ -96,7 +98,7 @@ const machine = [
 const layers: Record<PackageName, readonly string[]> = {
   protocol: [
     'names-by-number version',
-    'copies der create-mode error-code ids json lease-promise misread-flag op-code printable process-hold similar-names text thrown watch-event',
+    'copies der create-mode error-code failed-output ids json lease-promise op-code printable process-hold similar-names text thrown watch-event',
     'marshalling-error path properties sasl test-time',
     'asn1 jute',
     'codec framing',

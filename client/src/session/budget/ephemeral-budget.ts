@@ -2,7 +2,7 @@
  * Keeps a session's end readable for Apache's servers. From 3.6 on, they write all its ephemeral paths into one
  * transaction. They can't read one above twice `jute.maxbuffer`: followers leave, and no server that logged it starts again.
  *
- * What must always hold: where such a server may be a member, no create of a recipe is sent that could pass the limit.
+ * What must always hold: where such a server may be a member, no create is sent that could pass the limit.
  * Below the limit this sends nothing.
  */
 
@@ -11,12 +11,8 @@ import type { Creator, NewEphemerals } from '../request/session-request.ts';
 import type { Ephemerals } from './ephemerals.ts';
 import { HEADER_BYTES, loggedBytesMax } from './logged-size.ts';
 
-/** What each creator leaves to the next, so that one who fills the session stops nobody else. */
-const RESERVE_BYTES: Readonly<Record<Creator, number>> = {
-  shards: 64 * 1024,
-  recipe: 32 * 1024,
-  program: HEADER_BYTES,
-};
+/** `shards` takes keys until the session is full, so it leaves room for all else. */
+const SHARDS_RESERVE_BYTES = 64 * 1024;
 
 /** The pause between recounts that find the session as full as before. It doubles. */
 const RECOUNT_PAUSE_MS = { min: 1000, max: 300_000 };
@@ -27,7 +23,7 @@ interface BudgetOptions {
   readonly clock: { now(): number };
   /** Undefined while the server is being asked. */
   readonly mayHaveApache: () => boolean | undefined;
-  readonly warn: (line: string) => void;
+  readonly warn?: (line: string) => void;
 }
 
 export class EphemeralBudget {
@@ -39,7 +35,6 @@ export class EphemeralBudget {
   #leastBytes = 0;
   #recountAt = Number.NEGATIVE_INFINITY;
   #pauseMs = RECOUNT_PAUSE_MS.min;
-  #hasWarned = false;
 
   constructor(options: BudgetOptions) {
     this.#options = options;
@@ -47,16 +42,16 @@ export class EphemeralBudget {
   }
 
   bytesMaxFor(creator: Creator): number {
-    return this.#transactionBytesMax - RESERVE_BYTES[creator];
+    return this.#transactionBytesMax - (creator === 'shards' ? SHARDS_RESERVE_BYTES : HEADER_BYTES);
   }
 
   /** `later`: an answer is under way that may change the verdict. */
   check(created: NewEphemerals): 'send' | 'later' | EphemeralLimitError {
-    const { ephemerals, mayHaveApache, warn } = this.#options;
+    const { ephemerals, mayHaveApache } = this.#options;
     const bytesMax = this.bytesMaxFor(created.creator);
     this.#leastBytes = Math.min(this.#leastBytes, ephemerals.bytes);
     if (ephemerals.bytes + this.#sentBytes + created.bytes <= bytesMax) return 'send';
-    const isLimited = created.creator === 'program' && this.#hasWarned ? false : mayHaveApache();
+    const isLimited = mayHaveApache();
     if (isLimited === false) {
       // Without a limit, only this frees the memory of paths that others have deleted.
       if (ephemerals.isRecounting || ephemerals.bytes <= 4 * Math.max(this.#leastBytes, bytesMax)) return 'send';
@@ -66,11 +61,7 @@ export class EphemeralBudget {
     if (this.#isRecountDue(bytesMax)) return this.#recount();
     const path = created.znodes[0]?.path;
     const problem = `the paths of this session's ephemeral znodes would have more than ${bytesMax} bytes`;
-    if (created.creator !== 'program')
-      return new EphemeralLimitError(`${problem}. ${ADVICE}. Refused: ${path}`, { path });
-    this.#hasWarned = true;
-    warn(`${problem}. ${ADVICE}. ${path} was created all the same: delete such znodes before the session ends`);
-    return 'send';
+    return new EphemeralLimitError(`${problem}. ${ADVICE}. Refused: ${path}`, { path });
   }
 
   onSent({ bytes }: NewEphemerals): void {

@@ -10,7 +10,7 @@
  * A call that lowers the queue's rate adds `"former":{"rate":{…},"nextAt":…}`: see `start-times.ts`.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkOptionsStrictly, optionNames } from 'zookeeper-client-ts/internal';
+import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../../call/recipe-arguments.ts';
 
 /**
@@ -107,15 +107,15 @@ export const liftedNames = (before: JobLimits, after: JobLimits): string[] =>
   namesOf(before).filter((name) => !namesOf(after).includes(name));
 
 /**
- * A copy that has only what was set. What is left out is lifted, so a misspelt limit must not pass with a warning.
+ * A copy that has only what was set. What is left out is lifted.
  * @throws InvalidArgumentError
  */
 export function checkLimits(limits: JobLimits): JobLimits {
-  checkOptionsStrictly('configure(limits)', limits, LIMITS_OPTIONS);
+  checkOptions('configure(limits)', limits, LIMITS_OPTIONS);
   const { rate, perKey } = limits;
-  if (perKey !== undefined) checkOptionsStrictly('perKey', perKey, KEY_OPTIONS);
-  if (rate !== undefined) checkOptionsStrictly('rate', rate, RATE_OPTIONS);
-  if (perKey?.rate !== undefined) checkOptionsStrictly('perKey.rate', perKey.rate, RATE_OPTIONS);
+  if (perKey !== undefined) checkOptions('perKey', perKey, KEY_OPTIONS);
+  if (rate !== undefined) checkOptions('rate', rate, RATE_OPTIONS);
+  if (perKey?.rate !== undefined) checkOptions('perKey.rate', perKey.rate, RATE_OPTIONS);
   return toLimits(limits);
 }
 

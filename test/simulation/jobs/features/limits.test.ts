@@ -340,8 +340,8 @@ describe('configure', () => {
     const impossible: [string, unknown][] = [
       ['configure(limits)', 5],
       ['limits', undefined],
-      ['knows only rate, concurrency, perKey', { max: 10, duration: 1_000 }],
-      ['perKey knows only', { perKey: { isFair: true } }],
+      ['there are rate, concurrency, perKey', { max: 10, duration: 1_000 }],
+      ['perKey has no option', { perKey: { isFair: true } }],
       ['call pause()', { concurrency: 0 }],
       ...[-1, 1.5, 100_001, '2', Number.NaN].map((concurrency): [string, unknown] => ['concurrency', { concurrency }]),
       ['rate', { rate: 10 }],
