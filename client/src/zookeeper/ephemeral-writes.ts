@@ -45,5 +45,3 @@ export function countMulti(
     else if (result !== undefined && 'path' in result && createsEphemeral(write)) ephemerals.add(result.path);
   }
 }
-
-export const BY_RECIPE: object = {};

@@ -27,7 +27,7 @@ import {
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { BY_RECIPE, onAbort, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { onAbort, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions, checkTimeout, withinTime } from '../call/acquire-timeout.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
@@ -126,7 +126,7 @@ export class DistributedDoubleBarrier {
     checkAcquireOptions('enter', options);
     if (this.#move?.kind === 'entering') throw this.#misuse('enter', 'entering');
     const undo = (held: Ownership) => void held.release().catch(this.#report);
-    return this.#inTurn('entering', { ...options, undo }, (wait) => this.#enter(wait));
+    return this.#inTurn('entering', options, undo, (wait) => this.#enter(wait));
   }
 
   /**
@@ -141,12 +141,18 @@ export class DistributedDoubleBarrier {
     if (move?.kind === 'leaving' || (move === undefined && this.#inside === undefined)) {
       throw this.#misuse('leave', move?.kind ?? 'outside');
     }
-    await this.#inTurn('leaving', { ...options, undo: () => undefined }, (wait) => this.#leave(wait));
+    await this.#inTurn(
+      'leaving',
+      options,
+      () => undefined,
+      (wait) => this.#leave(wait),
+    );
   }
 
   async #inTurn<T>(
     kind: Move['kind'],
-    { signal, timeoutMs, undo }: AcquireOptions & { readonly undo: (result: T) => void },
+    { signal, timeoutMs }: AcquireOptions,
+    undo: (result: T) => void,
     work: (wait: BarrierWait) => Promise<T>,
   ): Promise<T> {
     const move = { kind, giveUp: new AbortController() };
@@ -197,7 +203,6 @@ export class DistributedDoubleBarrier {
     try {
       const created = await client.create(this.#memberPath, {
         mode: 'EPHEMERAL',
-        ...BY_RECIPE,
         containers: true,
         idempotent: true,
         storingStat: true,

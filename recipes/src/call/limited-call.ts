@@ -50,9 +50,6 @@ export function startWith<T>(given: CallLimit, start: (limit: CallLimit) => Prom
   });
 }
 
-export const toStartOptions = (given: CallLimit): CallLimit =>
-  given?.constructor === Object ? given : toListenerLimit(given);
-
 /** For a call that returns a promise, and must not be `async`: what it throws at once becomes a rejection. */
 export function orRejection<T>(call: () => Promise<T>): Promise<T> {
   try {

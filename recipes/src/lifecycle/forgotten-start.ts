@@ -13,8 +13,6 @@ export function checkStarted(recipe: Recipe, name: string): void {
   if (recipe.state === 'LATENT') throw toError(recipe, name);
 }
 
-export { checkStarted as warnUnlessStarted };
-
 const toError = ({ path }: Recipe, name: string): RecipeStateError =>
   new RecipeStateError(`the ${name} of ${path} is used, and nobody has started it: call start() first`, { path });
 
@@ -25,11 +23,11 @@ export class ExpectedStart {
   readonly #clock: Clock;
   readonly #recipe: Recipe;
   readonly #name: string;
-  readonly #onMissing: ((error: RecipeStateError) => void) | undefined;
+  readonly #onMissing: (error: RecipeStateError) => void;
   #timer: Timer | undefined;
 
   /** @param onMissing rejects the waits, or reports the error if there are only listeners */
-  constructor(clock: Clock, recipe: Recipe, name: string, onMissing?: (error: RecipeStateError) => void) {
+  constructor(clock: Clock, recipe: Recipe, name: string, onMissing: (error: RecipeStateError) => void) {
     this.#clock = clock;
     this.#recipe = recipe;
     this.#name = name;
@@ -41,7 +39,7 @@ export class ExpectedStart {
     if (this.#recipe.state !== 'LATENT') return;
     this.#timer ??= startOwnTimer(this.#clock, START_EXPECTED_MS, () => {
       this.#timer = undefined;
-      this.#onMissing?.(toError(this.#recipe, this.#name));
+      this.#onMissing(toError(this.#recipe, this.#name));
     });
   }
 

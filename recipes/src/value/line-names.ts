@@ -10,7 +10,7 @@
  * An ephemeral znode can have no children. Its line stands beside it, and the first digits are the end of its czxid.
  */
 import { joinPath, parentOf, type Stat, type Zxid } from 'zookeeper-client-ts';
-import { BY_RECIPE, NO_SESSION } from 'zookeeper-client-ts/internal';
+import { NO_SESSION } from 'zookeeper-client-ts/internal';
 
 export interface LineNames {
   readonly folder: string;
@@ -22,7 +22,7 @@ export interface LineNames {
 }
 
 /** The options with which marks, tickets and gates are created. */
-export const MARK = { mode: 'EPHEMERAL', ...BY_RECIPE, data: '', compressed: false } as const;
+export const MARK = { mode: 'EPHEMERAL', data: '', compressed: false } as const;
 
 const DURATION_UNIT_MS = 100;
 const TICKET = /^_c_[\da-f]{8}-[\da-f]{16}-([\da-f]{2})-[\da-f]{7}-write$/;

@@ -4,8 +4,9 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { type EventName, Listenable, type ListenerOf, removable, shareClasses } from 'zookeeper-client-ts/internal';
-import { type ErrorEvents, mayBeIgnored, RecipeEvents } from '../lifecycle/error-events.ts';
-import { warnUnlessStarted } from '../lifecycle/forgotten-start.ts';
+import { startWith } from '../call/limited-call.ts';
+import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
+import { checkStarted } from '../lifecycle/forgotten-start.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
 import type { SharedCountReader } from '../lock/semaphore.ts';
 import { int32 } from './big-endian.ts';
@@ -51,7 +52,7 @@ export class SharedCount extends Listenable<SharedCountEvents> implements AsyncD
 
   /** As {@link SharedValue.getValue}. */
   getCount(): number {
-    warnUnlessStarted(this, 'SharedCount');
+    checkStarted(this, 'SharedCount');
     return this.state === 'LATENT' ? this.#seed : this.#value.getValue();
   }
 
@@ -70,7 +71,7 @@ export class SharedCount extends Listenable<SharedCountEvents> implements AsyncD
 
   /** As {@link SharedValue.start}. */
   start(options: SharedValueCallOptions = {}): Promise<this> {
-    return mayBeIgnored(this.#value.start(options).then(() => this));
+    return startWith(options, (limit) => this.#value.start(limit).then(() => this));
   }
 
   /** As {@link SharedValue.setValue}. @throws InvalidArgumentError if it has more than 32 bits */

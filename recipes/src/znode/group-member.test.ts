@@ -18,8 +18,8 @@ function memberOf() {
 describe('GroupMember', () => {
   it('is among the members while its znode is not shown, and tells nothing before it has joined', async () => {
     const { scripted, member, seen } = memberOf();
-    expect([...member.getCurrentMembers()]).toEqual([['me', 'mine']]);
     const starting = member.start();
+    expect([...member.getCurrentMembers()]).toEqual([['me', 'mine']]);
     await settle();
     await scripted.stream.tell(current(znode('/a')), current(znode('/a/other', 'theirs')));
     expect(seen).toEqual([]);
@@ -93,7 +93,7 @@ describe('GroupMember', () => {
     const { scripted, member } = memberOf();
     expect(() => new GroupMember(scripted.framework, '/a', 'b/c')).toThrow(InvalidArgumentError);
     const starting = member.start();
-    expect(() => member.start()).toThrow(RecipeStateError);
+    await expect(member.start()).rejects.toThrow(RecipeStateError);
     await member.close();
     await expect(starting).rejects.toThrow(RecipeStateError);
   });

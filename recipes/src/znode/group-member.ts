@@ -17,9 +17,9 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { PathChildrenCache } from '../cache/path-children-cache.ts';
 import { SteadyChildren } from '../cache/steady-children.ts';
-import { type CallLimit, checkLimit, LimitedCalls, toStartOptions } from '../call/limited-call.ts';
+import { type CallLimit, LimitedCalls, startWith } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
-import { type ErrorEvents, mayBeIgnored, RecipeEvents } from '../lifecycle/error-events.ts';
+import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
 import type { OptionsFor, Serializer } from '../serializer/serializer.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
@@ -128,10 +128,10 @@ export class GroupMember<T = Uint8Array> extends Listenable<GroupMemberEvents<T>
    * @throws RecipeStateError if it was started or closed before; InvalidArgumentError, before it joins
    */
   start(options: CallLimit = {}): Promise<this> {
-    const limit = toStartOptions(options);
-    checkLimit('start(options)', limit);
-    this.#node.start();
-    return mayBeIgnored(this.#start(limit));
+    return startWith(options, (limit) => {
+      this.#node.start();
+      return this.#start(limit);
+    });
   }
 
   /** Updates this member's data. Settles as {@link PersistentNode.setData}. */

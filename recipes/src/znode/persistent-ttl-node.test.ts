@@ -56,7 +56,7 @@ describe('PersistentTtlNode', () => {
     expect(touches(servers)).toBe(0);
     expect(servers.znodes.has(PATH)).toBe(true);
     expect(client.clock.timers).toBe(0);
-    expect(() => node.setData('late')).toThrow(RecipeStateError);
+    await expect(node.setData('late')).rejects.toThrow(RecipeStateError);
   });
 
   it('takes no notice when the connection fails a write, and tells when it is refused', async () => {
