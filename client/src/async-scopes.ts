@@ -1,13 +1,16 @@
 /**
  * Values that follow async work, such as the locks that it holds and the span that it belongs to.
  *
- * A closed scope counts for nothing, also for work that outlives it.
+ * A closed scope counts for nothing, also for work that outlives it. A new scope unlinks those around it that have ended,
+ * so a loop in which each turn starts the next keeps only the turns that still run.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 
 interface Scope<Value> {
   readonly value: Value;
-  readonly outer: Scope<Value> | undefined;
+  outer: Scope<Value> | undefined;
+  /** It may open again, so it stays linked while it is closed. */
+  readonly recurs: boolean;
   isOpen: boolean;
 }
 
@@ -16,7 +19,7 @@ export class AsyncScopes<Value> {
 
   /** Runs `work` in a scope, which ends when `work` has settled. */
   run<T>(value: Value, work: () => T | Promise<T>): Promise<T> {
-    return this.#open({ value, outer: this.#storage.getStore(), isOpen: false }, work);
+    return this.#open(this.#newScope(value, false), work);
   }
 
   /**
@@ -24,8 +27,15 @@ export class AsyncScopes<Value> {
    * to the later ones too.
    */
   recurring(value: Value): <T>(work: () => T | Promise<T>) => Promise<T> {
-    const scope = { value, outer: this.#storage.getStore(), isOpen: false };
+    const scope = this.#newScope(value, true);
     return (work) => this.#open(scope, work);
+  }
+
+  #newScope(value: Value, recurs: boolean): Scope<Value> {
+    const made: Scope<Value> = { value, outer: this.#storage.getStore(), recurs, isOpen: false };
+    for (let scope: Scope<Value> | undefined = made; scope !== undefined; scope = scope.outer)
+      while (scope.outer !== undefined && !scope.outer.isOpen && !scope.outer.recurs) scope.outer = scope.outer.outer;
+    return made;
   }
 
   async #open<T>(scope: Scope<Value>, work: () => T | Promise<T>): Promise<T> {
