@@ -113,7 +113,7 @@ export class Answers {
     this.#desk?.onRead(request);
     const writer = connection.startReply(xid, this.#database.last);
     const traffic = this.#metrics.summarySets.read_per_namespace;
-    connection.endReply(read(request, this.#database.tree, this.#watches, writer, traffic));
+    connection.endReply(read(request, this.#database.tree, this.#watches, writer, traffic, this.#promise.isMade));
     this.record(request, connection, this.#metrics.summaries.readlatency);
   }
 

@@ -28,6 +28,11 @@ export class LeasePromise {
     this.#connections = connections;
   }
 
+  /** Whether all members are known to be ours. */
+  get isMade(): boolean {
+    return this.#isMade;
+  }
+
   /** Call it before the reply to a read is written. */
   onRead(request: ClientRequest<ClientConnection>): void {
     if (!isQuestion(request)) return;

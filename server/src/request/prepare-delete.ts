@@ -8,6 +8,7 @@ import {
   type TxnBody,
 } from 'zookeeper-protocol-ts';
 import { CONTAINER_OWNER, ttlOf } from '../tree/owner.ts';
+import { isKeptContainer } from '../tree/sweep.ts';
 import { ZnodePath } from '../tree/znode-path.ts';
 import { ANY_VERSION, mayDo, type Outlook, type Prepared, passesQuotaGuard, type Refusal } from './outlook.ts';
 import { changed, type OutstandingChanges, type ZnodeOutlook } from './outstanding-changes.ts';
@@ -41,31 +42,51 @@ export function prepareDelete(
   return OpCode.delete;
 }
 
-/** Prepares the server's own delete. The znode must still be a container or TTL znode without children. */
+/** Prepares the server's own delete. The znode must still be a TTL znode or a container that is not kept, without children. */
 export function prepareDeleteContainer(path: string, { changes }: Outlook): TxnBody | Refusal {
   const node = changes.get(ZnodePath.of(path));
   const parent = changes.get(ZnodePath.of(parentOf(path)));
   if (node === undefined || parent === undefined) return { refused: ErrorCode.NO_NODE };
   if (node.owner !== CONTAINER_OWNER && ttlOf(node.owner) === undefined) return { refused: ErrorCode.BAD_ARGUMENTS };
   if (node.numChildren > 0) return { refused: ErrorCode.NOT_EMPTY };
+  if (node.owner === CONTAINER_OWNER && isKeptContainer(node.version, node.aversion, node.dataLength))
+    return { refused: ErrorCode.BAD_VERSION };
   putDeleted(parent, node, changes);
-  return { type: OpCode.deleteContainer, path };
+  const withParent = node.owner !== CONTAINER_OWNER && isTouchOf(parent, path);
+  return withParent ? prepareTtlNodeEnd(path, changes) : { type: OpCode.deleteContainer, path };
+}
+
+/**
+ * Curator's `PersistentTtlNode` may be a container with the one TTL child `touch`. It relies on the sweep also after it has
+ * changed its data, so that data expires with the child.
+ */
+const isTouchOf = ({ owner, numChildren, version, aversion, dataLength }: ZnodeOutlook, path: string): boolean =>
+  owner === CONTAINER_OWNER &&
+  numChildren === 1 &&
+  aversion === 0 &&
+  isKeptContainer(version, aversion, dataLength) &&
+  path.endsWith('/touch');
+
+function prepareTtlNodeEnd(touch: string, changes: OutstandingChanges): TxnBody {
+  const paths = [touch, parentOf(touch)];
+  putAllDeleted(paths.slice(1), changes);
+  return { type: OpCode.multi, txns: paths.map((path) => ({ type: OpCode.delete, path })) };
 }
 
 /** Prepares closeSession, listing all ephemerals that the session will own by then. */
 export function prepareCloseSession(sessionId: SessionId, { changes }: Outlook): TxnBody {
   const paths = changes.ephemeralsOf(sessionId);
-  putEphemeralsDeleted(paths, changes);
+  putAllDeleted(paths, changes);
   return { type: OpCode.closeSession, paths };
 }
 
 /** Deletes ephemerals of a session that is about to end: see `session/session-end.ts`. */
 export function prepareEphemeralsDelete(paths: readonly string[], { changes }: Pick<Outlook, 'changes'>): TxnBody {
-  putEphemeralsDeleted(paths, changes);
+  putAllDeleted(paths, changes);
   return { type: OpCode.multi, txns: paths.map((path) => ({ type: OpCode.delete, path })) };
 }
 
-function putEphemeralsDeleted(paths: readonly string[], changes: OutstandingChanges): void {
+function putAllDeleted(paths: readonly string[], changes: OutstandingChanges): void {
   for (const path of paths) {
     const node = changes.get(ZnodePath.of(path));
     const parent = changes.get(ZnodePath.of(parentOf(path)));

@@ -171,6 +171,22 @@ describe('a write becomes a transaction', () => {
     expect(reap('/c')).toEqual({ type: OpCode.deleteContainer, path: '/c' });
     expect(reap('/c')).toEqual({ type: OpCode.error, err: ErrorCode.NO_NODE });
   });
+
+  it('of a container only if no write that is under way gives it data or an ACL', () => {
+    for (const path of ['/data', '/acl', '/empty'])
+      propose(operations.createContainer, { path, data: null, acl: OPEN_ACL, flags: CreateMode.CONTAINER });
+    applyAll();
+    propose(operations.setData, { path: '/data', data: Buffer.from('checkpoint'), version: -1 });
+    propose(operations.setACL, { path: '/acl', acl: OPEN_ACL, version: -1 });
+    propose(operations.setData, { path: '/empty', data: Buffer.alloc(0), version: -1 });
+    const writer = new JuteWriter();
+    const bodies = ['/data', '/acl', '/empty'].map((path) => {
+      writer.writeString(path);
+      return proposeRaw(OpCode.deleteContainer, writer.take());
+    });
+    const kept = refused(ErrorCode.BAD_VERSION);
+    expect(bodies).toEqual([kept, kept, { type: OpCode.deleteContainer, path: '/empty' }]);
+  });
 });
 
 /** The first two of the recorded log: one that was done, and one that failed. */

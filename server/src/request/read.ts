@@ -15,12 +15,14 @@ import { mayRead } from '../tree/read-access.ts';
 import { type Traffic, ZnodePath } from '../tree/znode-path.ts';
 import type { WatchTable } from '../watch/watch-table.ts';
 import { addWatch, checkWatches, removeWatches, WATCH_REFUSED } from './change-watches.ts';
+import { answerContainerQuestion, isContainerQuestion } from './container-question.ts';
 import { multiRead } from './multi-read.ts';
 import type { ClientRequest, Origin } from './request.ts';
 
 /**
  * Executes a read or a connection-level request. A read sets its watch in the same step, so the watch can't miss a
  * change.
+ * @param areAllOurs whether no member of the ensemble is Apache's
  * @returns the error code; the caller must drop the written body unless it is OK
  */
 export function read<O extends Origin>(
@@ -29,11 +31,12 @@ export function read<O extends Origin>(
   watches: WatchTable<O>,
   writer: JuteWriter,
   traffic?: Traffic,
+  areAllOurs = false,
 ): ErrorCode {
   try {
     switch (request.type) {
       case OpCode.exists:
-        return exists(request, tree, watches, writer, traffic);
+        return exists(request, tree, watches, writer, traffic, areAllOurs);
       case OpCode.getData:
         return getData(request, tree, watches, writer, traffic);
       case OpCode.getChildren:
@@ -79,7 +82,8 @@ function exists<O extends Origin>(
   tree: DataTree,
   watches: WatchTable<O>,
   writer: JuteWriter,
-  traffic?: Traffic,
+  traffic: Traffic | undefined,
+  areAllOurs: boolean,
 ): ErrorCode {
   const path = PATH.read(request.body);
   const watch = request.body.readBool();
@@ -87,7 +91,11 @@ function exists<O extends Origin>(
   const node = tree.findAt(path);
   if (node !== undefined && !mayRead(tree, node, request.origin)) return ErrorCode.NO_AUTH;
   if (watch && !watches.addData(path.toString(), request.origin)) return WATCH_REFUSED;
-  if (node === undefined) return ErrorCode.NO_NODE;
+  if (node === undefined) {
+    if (watch || !isContainerQuestion(path)) return ErrorCode.NO_NODE;
+    answerContainerQuestion(path, tree, areAllOurs, writer);
+    return ErrorCode.OK;
+  }
   tree.writeStat(node, writer);
   traffic?.recordAt(path, STAT_BYTES);
   return ErrorCode.OK;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { OPEN_ACL, toZxid } from 'zookeeper-protocol-ts';
 import { DataTree } from './data-tree.ts';
 import { CONTAINER_OWNER, ttlOwner } from './owner.ts';
-import { Sweep, type SweepOptions } from './sweep.ts';
+import { firstDueTime, Sweep, type SweepOptions } from './sweep.ts';
 import type { Znode } from './znode.ts';
 
 const CREATED = 1_000_000;
@@ -44,6 +44,28 @@ describe('a container', () => {
     expect(swept(tree, { now: CREATED + 299_999 })).toEqual([]);
     expect(swept(tree, { now: CREATED * 1000, neverUsedMsMax: 0 })).toEqual([]);
     expect(swept(tree, { now: CREATED + 300_000 })).toEqual(['/c']);
+  });
+});
+
+describe('a container that has had a child', () => {
+  const DATA = Buffer.from('checkpoint');
+  const write = (data: Buffer | null) => (tree: DataTree, node: Znode) =>
+    tree.setData(node, data, 1, toZxid(4n), CREATED);
+
+  it.each<[string, (tree: DataTree, node: Znode) => void, string[]]>([
+    ['stays if it was given data', write(DATA), []],
+    ['stays if it was given an ACL', (tree, node) => tree.setAcl(node, OPEN_ACL, 1), []],
+    ['goes if its data is empty again', write(Buffer.alloc(0)), ['/c']],
+    ['goes if it has its first data', () => undefined, ['/c']],
+  ])('%s', (_, change, gone) => {
+    const tree = new DataTree();
+    const fields = { acl: OPEN_ACL, parentCversion: -1, zxid: toZxid(1n), time: CREATED };
+    const node = tree.create({ ...fields, path: '/c', data: DATA, owner: CONTAINER_OWNER }) as Znode;
+    add(tree, '/c/child', 0n);
+    tree.delete('/c/child', toZxid(2n));
+    change(tree, node);
+    expect(firstDueTime(tree, 0) === Number.POSITIVE_INFINITY).toBe(gone.length === 0);
+    expect(swept(tree, {})).toEqual(gone);
   });
 });
 

@@ -1,6 +1,7 @@
 /**
  * Finds the containers and TTL znodes that the server should delete (ZooKeeper's `ContainerManager`). The leader proposes
- * a deleteContainer for each. That is refused if a child has appeared meanwhile, so a sweep need not be exact.
+ * a deleteContainer for each. That is refused if a child has appeared meanwhile, or the container is kept by then. So a
+ * sweep need not be exact.
  */
 import { parentOf } from 'zookeeper-protocol-ts';
 import type { DataTree } from './data-tree.ts';
@@ -92,11 +93,21 @@ export function firstDueTime(tree: DataTree, neverUsedMsMax: number): number {
   return first;
 }
 
+/**
+ * Whether a container stays for good, because it was given data or an ACL after its creation. Apache ZooKeeper deletes it
+ * all the same. Empty data doesn't count: recipes write that to their folders, to raise the version.
+ *
+ * It follows from fields that Apache stores too, so it holds after every restart, and under each of our leaders.
+ */
+export const isKeptContainer = (version: number, aversion: number, dataLength: number): boolean =>
+  aversion !== 0 || (version !== 0 && dataLength > 0);
+
 function dueTimeOf(tree: DataTree, node: Znode, neverUsedMsMax: number): number {
   if (tree.numChildren(node) > 0) return Number.POSITIVE_INFINITY;
   const owner = tree.owner(node);
   // Past the time to live, not at it, as in Apache ZooKeeper.
   if (owner !== CONTAINER_OWNER) return tree.mtime(node) + (ttlOf(owner) ?? Number.POSITIVE_INFINITY) + 1;
+  if (isKeptContainer(tree.version(node), tree.aversion(node), tree.dataLength(node))) return Number.POSITIVE_INFINITY;
   // The stored cversion counts the children that it ever had. It wraps, and is then negative.
   if (tree.cversion(node) !== 0) return Number.NEGATIVE_INFINITY;
   return neverUsedMsMax > 0 ? tree.mtime(node) + neverUsedMsMax : Number.POSITIVE_INFINITY;
