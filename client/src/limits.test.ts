@@ -2,14 +2,16 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode, OpCode, operations, SpecialXid } from 'zookeeper-protocol-ts';
 import { CuratorFramework } from './framework/framework.ts';
-import { ITEM_BYTES, SENT_BYTES_MAX, UNDELIVERED_BYTES_MAX, WAITING_BYTES_MAX } from './limits.ts';
+import { ITEM_BYTES, SENT_BYTES_MAX, UNDELIVERED_BYTES_MAX, waitingBytesMax } from './limits.ts';
 import { RetryNTimes } from './retry.ts';
 import { Deliveries } from './session/deliveries.ts';
 import { FakeMachine, notified, replied, repliedWith } from './session/fake-machine.fixture.ts';
 import { ZooKeeper } from './zookeeper/zookeeper.ts';
 
 const DATA = Buffer.alloc(1_000_000);
-const WAITING_COUNT = Math.ceil(WAITING_BYTES_MAX / DATA.length);
+const WAITING_COUNT = Math.ceil(waitingBytesMax() / DATA.length);
+/** Each call counts for a little more than its data. */
+const LAST_ACCEPTED = Math.floor(WAITING_COUNT * 0.99);
 
 function start({ connected = true } = {}) {
   const machine = new FakeMachine();
@@ -60,7 +62,7 @@ describe('a client that pipelines large writes', () => {
       zk.delete('/lock'),
     ]);
     await machine.settle();
-    expect([writes[2000], writes.at(-1), ...others]).toEqual([
+    expect([writes[LAST_ACCEPTED], writes.at(-1), ...others]).toEqual([
       undefined,
       'THROTTLED_OP',
       'THROTTLED_OP',
@@ -86,7 +88,7 @@ describe('a client that pipelines large writes', () => {
     const writes = codesOf(Array.from({ length: WAITING_COUNT }, () => client.setData('/a', DATA, { signal })));
     const others = codesOf([client.create('/a', { data: DATA }), client.delete('/lock')]);
     await machine.settle();
-    expect([writes[2000], writes.at(-1), ...others]).toEqual([
+    expect([writes[LAST_ACCEPTED], writes.at(-1), ...others]).toEqual([
       undefined,
       'CONNECTION_LOSS',
       'CONNECTION_LOSS',

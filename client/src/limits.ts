@@ -1,18 +1,25 @@
 /** The limits of what a client holds in memory, in bytes. The manual's page about the client lists them. */
+import { heapBytesMax } from './heap.ts';
 
 const MIB = 1024 * 1024;
 
-/** What a call or an event counts for, beside its path and data. So a limit in bytes also limits their number. */
+/** What a sent request or an event counts for, beside its path and data. So a limit in bytes also limits their number. */
 export const ITEM_BYTES = 1024;
+
+/** What a waiting call takes of the heap, beside its path and data: its promises, its timers and its caller's stack. */
+export const CALL_BYTES = 3 * 1024;
 
 /** Requests that were sent and have no reply. Further ones wait, so this also limits the socket's buffer. */
 export const SENT_BYTES_MAX = 32 * MIB;
 
-/** Calls that wait to be sent, or for a connection. Further ones are refused. */
-export const WAITING_BYTES_MAX = 2048 * MIB;
+/** Calls that wait to be sent, or for a connection. Further ones are refused. The recipes' calls get as much again. */
+export const waitingBytesMax = (): number => heapBytesMax() / 3;
 
-/** More room for calls without data. So a program that writes too much can still release its locks. */
-export const WAITING_RESERVE_BYTES = 256 * MIB;
+/** So much may wait in any heap. Most programs stay below it, and never ask for the heap's limit. */
+const WAITING_BYTES_MIN = 2 * MIB;
+
+/** The share of further room for calls without data. So a program that writes too much can still release its locks. */
+const WAITING_RESERVE = 1 / 8;
 
 /** Replies and events that wait for their turn. Beyond it, the connection is not read. */
 export const UNDELIVERED_BYTES_MAX = 128 * MIB;
@@ -34,7 +41,8 @@ export const WARNED_BYTES_MAX = MIB;
 
 /** Whether a call with so many bytes of data may join those that wait. */
 export const mayWait = (waitingBytes: number, dataBytes: number): boolean =>
-  waitingBytes < WAITING_BYTES_MAX + (dataBytes === 0 ? WAITING_RESERVE_BYTES : 0);
+  waitingBytes < WAITING_BYTES_MIN || waitingBytes < waitingBytesMax() * (dataBytes === 0 ? 1 + WAITING_RESERVE : 1);
 
 /** The end of the message for a call that may not. */
-export const TOO_MANY_WAIT = `${WAITING_BYTES_MAX / MIB} MiB of calls are waiting: await some before you make more`;
+export const TOO_MANY_WAIT =
+  'the waiting calls take a third of the heap: await some before you make more, or raise --max-old-space-size';

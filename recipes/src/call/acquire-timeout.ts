@@ -29,6 +29,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { ACQUIRE_HABITS } from '../habits/redlock.ts';
 import { keepSpare, silentSignalOf, takeSpare } from '../waiting/spare-signals.ts';
+import { countWaiting, RECIPE_CALL_BYTES } from '../waiting/waiting-bytes.ts';
 
 /** How long an `acquire` may wait. Without either, as long as it takes. */
 export interface AcquireOptions {
@@ -125,6 +126,12 @@ interface Limit<T> extends AcquireOptions {
   readonly dropsSignal?: boolean | undefined;
   /** Reads whom the wait was for, for the error of a time-out. Needs `undo`. */
   readonly findFirst?: (() => Promise<FirstInLine | undefined>) | undefined;
+  /** Ends the call as `signal` does. Many calls share it, so it costs a call nothing. */
+  readonly outage?: AbortSignal | undefined;
+  /** The size of the data that the call holds while it waits. */
+  readonly dataBytes?: number | undefined;
+  /** The call only waits for something that goes on anyway, so it is never refused for lack of memory. */
+  readonly isUncounted?: boolean | undefined;
 }
 
 /** How long a call that was given up waits for the server to confirm its clean-up. */
@@ -134,7 +141,7 @@ const GRACE_MS = 750;
  * Runs `work` with a signal that fires when the caller's does, with its reason, or when the time is up, with an
  * {@link AcquireTimeoutError}. Settles as `work` does, which must give up when its signal fires. What it leaves running
  * loses the caller's span.
- * @throws InvalidArgumentError if `timeoutMs` is negative or not a number
+ * @throws InvalidArgumentError if `timeoutMs` is negative or not a number; ThrottledOpError if too many calls wait
  */
 export async function withinTime<T>(limit: Limit<T>, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const wait = (signal: AbortSignal) => lendSpan(() => work(signal));
@@ -142,10 +149,13 @@ export async function withinTime<T>(limit: Limit<T>, work: (signal: AbortSignal)
   const { clock } = client;
   const limitMs = checkTimeout(limit.timeoutMs);
   limit.signal?.throwIfAborted();
+  // A call that can be undone waits for a lock or a barrier, with a znode and a watch of its own.
+  const bytes = (limit.undo === undefined ? 1 : 2) * RECIPE_CALL_BYTES + (limit.dataBytes ?? 0);
+  const stopCounting = limit.isUncounted ? undefined : countWaiting(clock, limit.path, bytes, !limit.outage);
   try {
     const call =
       limit.signal === undefined && limitMs === Number.POSITIVE_INFINITY
-        ? wait(silentSignalOf(clock))
+        ? wait(limit.outage ?? silentSignalOf(clock))
         : new Promise<T>((resolve, reject) =>
             new LimitedWait({ limit, client, clock, limitMs, resolve, reject }).run(wait),
           );
@@ -153,6 +163,8 @@ export async function withinTime<T>(limit: Limit<T>, work: (signal: AbortSignal)
   } catch (error) {
     if (hasCode(error, 'CLIENT_CLOSED')) await client.whenClosed();
     throw error;
+  } finally {
+    stopCounting?.();
   }
 }
 
@@ -173,6 +185,7 @@ class LimitedWait<T> {
   /** The limit, and later the grace. */
   #timer: Timer | undefined;
   #stopListening: (() => void) | undefined;
+  #stopListeningToOutage: (() => void) | undefined;
   /** The look-up starts before the waiter deletes its znode, so as a rule its answer arrives first and delays nothing. */
   #finding: Promise<FirstInLine | undefined> | undefined;
 
@@ -183,8 +196,9 @@ class LimitedWait<T> {
 
   run(wait: (signal: AbortSignal) => Promise<T>): void {
     const { limit, clock, limitMs } = this.#call;
-    const { signal, undo, attemptMs = GRACE_MS } = limit;
+    const { signal, outage, undo, attemptMs = GRACE_MS } = limit;
     this.#stopListening = signal && onAbort(signal, () => this.#giveUp(signal.reason));
+    this.#stopListeningToOutage = outage && onAbort(outage, () => this.#giveUp(outage.reason));
     if (limitMs === 0 && undo !== undefined) this.#timer = clock.after(attemptMs, () => this.#abandon());
     else if (Number.isFinite(limitMs)) this.#timer = startLimit(clock, limitMs, () => this.#onLimit());
     try {
@@ -249,6 +263,7 @@ class LimitedWait<T> {
     this.#phase = 'settled';
     this.#timer?.cancel();
     this.#stopListening?.();
+    this.#stopListeningToOutage?.();
     return true;
   }
 }

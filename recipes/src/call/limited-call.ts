@@ -5,6 +5,7 @@
 import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
 import { checkOptions, isError, optionNames, unlessAborted } from 'zookeeper-client-ts/internal';
 import { mayBeIgnored } from '../lifecycle/error-events.ts';
+import { OutageLimit } from '../waiting/outage-limit.ts';
 import { type AcquireTimeoutError, checkTimeout, withinTime } from './acquire-timeout.ts';
 
 /**
@@ -62,6 +63,21 @@ export function orRejection<T>(call: () => Promise<T>): Promise<T> {
 /** `work` starts at once, so calls take effect in their order. It must give up when its signal fires. */
 type Work<T> = (signal: AbortSignal) => Promise<T>;
 
+export interface RequestTerms {
+  /** The size of the data that the call holds while it waits. */
+  readonly dataBytes?: number | undefined;
+  /** It waits for other processes, or makes any number of requests. So `operationTimeoutMs` limits only its wait for a server. */
+  readonly mayTakeLong?: boolean | undefined;
+}
+
+interface RunTerms extends Pick<RequestTerms, 'dataBytes'> {
+  readonly outage?: AbortSignal;
+  readonly defaultMs?: number | undefined;
+  readonly isUncounted?: boolean;
+}
+
+const NO_TERMS = {};
+
 /** The calls of one recipe. `call` is the signature to show in messages, such as `start(options)`. */
 export class LimitedCalls {
   readonly #client: CuratorFramework;
@@ -79,10 +95,35 @@ export class LimitedCalls {
     return await withinTime({ client: this.#client, path: this.#path, signal, timeoutMs }, work);
   }
 
-  /** A call that waits for a server. @throws OperationTimeoutError */
-  async run<T>(call: string, options: CallLimit, work: Work<T>): Promise<T> {
+  /** A call that waits for a server. Only its own options limit its time. @throws OperationTimeoutError */
+  run<T>(call: string, options: CallLimit, work: Work<T>): Promise<T> {
+    return this.#run(call, options, work, NO_TERMS);
+  }
+
+  /**
+   * A read or a write that may wait behind others of its client. It has the limits of a request, and they count from the
+   * call: `operationTimeoutMs`, and in an outage the retry policy.
+   * @throws OperationTimeoutError, ConnectionLossError
+   */
+  async request<T>(call: string, options: CallLimit, work: Work<T>, terms: RequestTerms = NO_TERMS): Promise<T> {
+    const client = this.#client;
+    const outage = OutageLimit.join(client);
     try {
-      return await this.waitForOthers(call, options, work);
+      const defaultMs = terms.mayTakeLong ? undefined : client.operationTimeoutMs;
+      return await this.#run(call, options, work, { outage: outage.signal, defaultMs, dataBytes: terms.dataBytes });
+    } finally {
+      outage.leave();
+    }
+  }
+
+  async #run<T>(call: string, options: CallLimit, work: Work<T>, terms: RunTerms): Promise<T> {
+    try {
+      checkOptions(call, options, OPTIONS);
+      const { outage, defaultMs, dataBytes, isUncounted } = terms;
+      const { signal } = options;
+      const timeoutMs = options.timeoutMs ?? defaultMs;
+      const limit = { client: this.#client, path: this.#path, signal, timeoutMs, outage, dataBytes, isUncounted };
+      return await withinTime(limit, work);
     } catch (error) {
       if (!hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT') || error === options.signal?.reason) throw error;
       const { cause, timeoutMs } = error;
@@ -102,6 +143,6 @@ export class LimitedCalls {
     if (signal === undefined && timeoutMs === undefined) return closed;
     // A signal that has fired before, or a wrong limit, rejects the call without waiting.
     closed.catch(() => undefined);
-    return this.run(call, { signal, timeoutMs }, (limit) => unlessAborted(closed, limit));
+    return this.#run(call, { signal, timeoutMs }, (limit) => unlessAborted(closed, limit), { isUncounted: true });
   }
 }

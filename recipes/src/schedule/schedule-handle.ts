@@ -61,7 +61,7 @@ function toControl(client: CuratorFramework, path: string, { createsState }: { c
   const toCall =
     (name: keyof Control, write: typeof pause) =>
     (options: CallLimit = {}): Promise<void> =>
-      calls.run(`${name}(options)`, options, (signal) => {
+      calls.request(`${name}(options)`, options, (signal) => {
         const work = async () => {
           if (createsState) await createEmpty(client, statePathOf(path), signal);
           await write(client, path, signal);

@@ -3,17 +3,18 @@
  * requests and retries the first one needs. Turns belong to the znode, because programs may create an object per call.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { unlessAborted } from 'zookeeper-client-ts/internal';
+import { getOrCreate, onAbort } from 'zookeeper-client-ts/internal';
+import { LinkedSet } from './linked-set.ts';
 
-/**
- * The end of the last queued turn, by connection and server path. All views of a client share the connection. These
- * promises never reject.
- */
-const lastTurns = new WeakMap<object, Map<string, Promise<void>>>();
+/** Each member begins the turn of a call that waits. */
+type Line = LinkedSet<() => void>;
+
+/** By connection and server path. A znode has an entry while work is under way. All views of a client share the connection. */
+const linesOf = new WeakMap<object, Map<string, Line | undefined>>();
 
 /**
  * Starts `work` at once if no other work is under way.
- * @param signal ends the wait for the turn. `work` must heed it too.
+ * @param signal ends the wait for the turn, and nothing of the call stays in the line. `work` must heed it too.
  */
 export async function takeTurn<Result>(
   client: CuratorFramework,
@@ -23,24 +24,36 @@ export async function takeTurn<Result>(
 ): Promise<Result> {
   signal?.throwIfAborted();
   const { connection, namespace } = client.watchScope;
-  const turns = lastTurns.get(connection) ?? new Map<string, Promise<void>>();
-  lastTurns.set(connection, turns);
+  const lines = getOrCreate(linesOf, connection, () => new Map<string, Line | undefined>());
   const serverPath = namespace.toServer(path);
-  const before = turns.get(serverPath);
-  let handOver: (() => void) | undefined;
-  const own = new Promise<void>((resolve) => {
-    handOver = resolve;
-  });
-  // A caller that gives up waiting must not let the next one overtake the work in progress.
-  const over = Promise.all([before, own]).then(() => {
-    if (turns.get(serverPath) === over) turns.delete(serverPath);
-  });
-  turns.set(serverPath, over);
+  if (lines.has(serverPath)) {
+    const line = lines.get(serverPath) ?? new LinkedSet();
+    lines.set(serverPath, line);
+    await waitIn(line, signal);
+  } else {
+    lines.set(serverPath, undefined);
+  }
   try {
-    if (before !== undefined) await (signal === undefined ? before : unlessAborted(before, signal));
     signal?.throwIfAborted();
     return await work();
   } finally {
-    handOver?.();
+    const [beginNext] = lines.get(serverPath)?.take(1) ?? [];
+    if (beginNext === undefined) lines.delete(serverPath);
+    else beginNext();
   }
+}
+
+function waitIn(line: Line, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const begin = (): void => {
+      stopListening?.();
+      resolve();
+    };
+    const giveUp = (): void => {
+      line.delete(begin);
+      reject(signal?.reason);
+    };
+    const stopListening = signal && onAbort(signal, giveUp);
+    line.push(begin);
+  });
 }

@@ -169,6 +169,43 @@ async function endSession(cell: Cell): Promise<void> {
   await cell.stage.sleep(BRIEF_MS);
 }
 
+/** Whether the client's limits end the call. */
+const isLikeRequest = ({ kind: { clientLimit } }: Row): boolean =>
+  !('absent' in clientLimit) && !clientLimit.includes('result');
+
+/** With its default options, a client gives a request up within this time. */
+const RETRIES_MS = 80_000;
+/** A few of them are made before the outage is known. */
+const LINE = { bursts: 8, calls: 5 };
+
+type LineOutage = 'offline' | 'without replies' | 'offline without options';
+
+const inLine = (outage: LineOutage, clause: keyof Clauses): Situation => ({
+  name: `many calls in a line, ${outage}`,
+  clause,
+  isFor: isLikeRequest,
+  play: (cell) => endInTime(cell, outage),
+});
+
+/** Calls keep coming, faster than they end. Each must end within the client's limit, counted from its own start. */
+async function endInTime(cell: Cell, outage: LineOutage): Promise<void> {
+  const { stage, problems } = cell;
+  const limitMs = outage === 'offline without options' ? RETRIES_MS : LIMIT_MS;
+  const tookMs: number[] = [];
+  if (outage === 'without replies') stage.arm('reply', 1, 'one way');
+  for (let burst = 0; burst < LINE.bursts; burst++) {
+    const calledAtMs = stage.nowMs;
+    const onSettled = () => tookMs.push(stage.nowMs - calledAtMs);
+    for (let count = 0; count < LINE.calls; count++) (async () => firstCall(cell))().then(onSettled, onSettled);
+    if (outage !== 'without replies' && burst === 0) await stage.goOffline();
+    await stage.sleep(limitMs / 5);
+  }
+  await stage.sleep(limitMs);
+  // The first calls have begun before the outage was noticed.
+  const late = LINE.bursts * LINE.calls - tookMs.filter((ms) => ms <= limitMs * 1.1 + BRIEF_MS).length;
+  if (late > 0) problems.push(`${late} calls did not end in time`);
+}
+
 export const SITUATIONS: readonly Situation[] = [
   { name: 'nothing', clause: 'outage', play: (cell) => undisturbed(cell, {}) },
   { name: 'nothing, while it waits', clause: 'outage', needs: 'waitsFor', play: (cell) => undisturbed(cell, {}) },
@@ -199,6 +236,10 @@ export const SITUATIONS: readonly Situation[] = [
     await cell.stage.goOffline();
     await endsAtLimit(cell, allowed);
   }),
+
+  inLine('offline', 'clientLimit'),
+  inLine('without replies', 'clientLimit'),
+  inLine('offline without options', 'outage'),
 
   { name: 'a signal that never aborts', clause: 'abort', play: (cell) => undisturbed(cell, { signal: cell.signal }) },
   ...endings('an abort', 'abort', (cell) => cell.abort()),
