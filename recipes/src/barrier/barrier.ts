@@ -34,14 +34,19 @@ export class DistributedBarrier {
     this.#calls = new LimitedCalls(client, path);
   }
 
-  /** Closes the barrier. Does nothing if it is already closed. */
+  /**
+   * Closes the barrier. Does nothing if it is already closed.
+   * @throws RecipeStateError on Apache's servers, if the path is the parent of other znodes: it might vanish with them
+   */
   setBarrier(options: CallLimit = {}): Promise<void> {
-    return this.#calls.run('setBarrier(options)', options, (signal) => setFlag(this.#client, this.path, true, signal));
+    return this.#calls.request('setBarrier(options)', options, (signal) =>
+      setFlag(this.#client, this.path, true, signal),
+    );
   }
 
   /** Opens the barrier. Does nothing if it is already open. */
   removeBarrier(options: CallLimit = {}): Promise<void> {
-    return this.#calls.run('removeBarrier(options)', options, (signal) =>
+    return this.#calls.request('removeBarrier(options)', options, (signal) =>
       setFlag(this.#client, this.path, false, signal),
     );
   }

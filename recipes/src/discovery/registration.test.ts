@@ -31,6 +31,9 @@ function start(options: ServiceDiscoveryOptions = {}, by = client): ServiceDisco
 const instanceOf = (id: string, more: Partial<ServiceInstance> = {}): ServiceInstance =>
   makeServiceInstance({ name: 's', id, registrationTimeUTC: 1, ...more });
 
+/** What an earlier version of the program has registered. This one can't read it. */
+const EARLIER = '{"id":"a"}';
+
 const payloadAt = (path: string): unknown => JSON.parse(servers.read(path).data.toString()).payload;
 const ownerOf = (path: string): unknown => servers.znodes.get(path)?.stat.ephemeralOwner;
 const paths = (): string[] => [...servers.znodes.keys()].sort();
@@ -137,13 +140,13 @@ describe('registering', () => {
   });
 
   it('as DYNAMIC replaces a znode that would outlive the process', async () => {
-    servers.create('/base/s/a', 'old');
+    servers.create('/base/s/a', EARLIER);
     await start().registerService(instanceOf('a'));
     expect(ownerOf('/base/s/a')).toBe(client.sessionId);
   });
 
   it('as STATIC writes to the znode that a process before has left, without a gap', async () => {
-    servers.create('/base/s/a', 'old');
+    servers.create('/base/s/a', EARLIER);
     await start().registerService(instanceOf('a', { serviceType: 'STATIC', payload: 1 }));
     expect(writes()).toEqual(['setData /base/s/a']);
     expect(payloadAt('/base/s/a')).toBe(1);
@@ -152,7 +155,7 @@ describe('registering', () => {
   it('goes on when somebody else is quicker', async () => {
     let turns = 0;
     client.onRequest = (operation) => {
-      if (operation === 'create' && turns++ === 0) servers.create('/base/s/a', 'theirs', servers.newSession());
+      if (operation === 'create' && turns++ === 0) servers.create('/base/s/a', EARLIER, servers.newSession());
       if (operation === 'delete' && turns++ === 1) throw new BadVersionError('', {});
     };
     await start().registerService(instanceOf('a'));
@@ -206,7 +209,7 @@ describe('registering', () => {
   });
 
   it('makes the znode when it vanishes before it could be written', async () => {
-    servers.create('/base/s/a', 'old');
+    servers.create('/base/s/a', EARLIER);
     client.onRequest = (operation) => {
       if (operation === 'setData') servers.delete('/base/s/a');
     };
@@ -398,7 +401,7 @@ describe('when the connection comes back', () => {
   it('another znode in its place is written, also when that takes two attempts', async () => {
     await start().registerService(instanceOf('a', { serviceType: 'STATIC', payload: 1 }));
     servers.delete('/base/s/a');
-    servers.create('/base/s/a', 'theirs');
+    servers.create('/base/s/a', EARLIER);
     let losses = 1;
     client.onRequest = (operation) => {
       if (operation === 'setData' && losses-- > 0) throw new ConnectionLossError('lost');
@@ -454,7 +457,7 @@ describe('unregistering', () => {
     'takes away what an earlier process has left as %s',
     async (serviceType) => {
       const discovery = start();
-      servers.create('/base/s/a', 'old');
+      servers.create('/base/s/a', EARLIER);
       await discovery.registerService(instanceOf('a', { serviceType }));
       await discovery.unregisterService(instanceOf('a'));
       expect(paths()).toEqual([]);

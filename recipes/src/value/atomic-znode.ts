@@ -20,7 +20,7 @@ import {
 } from 'zookeeper-client-ts';
 import { checkOptions, isAskedToStop, optionNames, withJson } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout } from '../call/acquire-timeout.ts';
-import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
+import { type CallLimit, LimitedCalls, type RequestTerms } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -79,7 +79,13 @@ interface AtomicParts<T, Missing> {
 }
 
 /** Computes the new value from the current one. Returns undefined to leave it unchanged. */
-type Change<T, Missing> = (found: T | Missing, isThere: boolean) => { readonly value: T } | undefined;
+type Change<T, Missing> = (found: T | Missing, isThere: boolean) => NewValue<T> | undefined;
+
+interface NewValue<T> {
+  readonly value: T;
+  /** Present if the caller has given the value: it may change its object while the call waits. */
+  readonly data?: Uint8Array;
+}
 
 type Trial<T, Missing> =
   | { readonly kind: 'written'; readonly found: T | Missing; readonly written: T }
@@ -127,7 +133,7 @@ export class AtomicZnode<T, Missing> {
 
   /** The present value, as both `preValue` and `postValue`. It always succeeds, or rejects. */
   async get(options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing> & { readonly succeeded: true }> {
-    const { value } = await this.calls.run('get(options)', options, (signal) =>
+    const { value } = await this.calls.request('get(options)', options, (signal) =>
       this.#comparisons.read(signal, () => this.#read(signal)),
     );
     return withJson({ succeeded: true, preValue: value, postValue: value, stats: noStats() });
@@ -137,18 +143,20 @@ export class AtomicZnode<T, Missing> {
   async forceSet(value: T, options: AtomicCallOptions = {}): Promise<void> {
     // An attempt fails only when another client's write succeeds.
     const retry = growingRetry(this.#backoff, Number.POSITIVE_INFINITY);
-    await this.calls.run('forceSet(value, options)', options, (signal) =>
-      this.#tryUnder(retry, { change: () => ({ value }), signal, contest: this.#newContest(), isForced: true }),
-    );
+    const given = this.#toGiven(value);
+    const force = (signal: AbortSignal) =>
+      this.#tryUnder(retry, { change: () => given, signal, contest: this.#newContest(), isForced: true });
+    await this.calls.request('forceSet(value, options)', options, force, { dataBytes: given.data.length });
   }
 
   /**
    * Writes `value` if the present value is `expected`. Values are equal if the serializer makes the same bytes of them.
    * Never succeeds where there is no znode: {@link initialize} makes it.
    */
-  compareAndSet(expected: T, value: T, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
+  async compareAndSet(expected: T, value: T, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
     const serializer = withoutChecks(this.#parts.serializer);
     const wanted = Buffer.from(serialize(serializer, this.path, expected));
+    const given = this.#toGiven(value);
     let hasMoved = false;
     const change: Change<T, Missing> = (found, isThere) => {
       if (!isThere) return undefined;
@@ -156,31 +164,51 @@ export class AtomicZnode<T, Missing> {
       const bytes = Buffer.from(serializer.serialize(found as T));
       hasMoved ||= this.#compared?.equals(bytes) !== true;
       this.#compared = bytes;
-      return wanted.equals(bytes) ? { value } : undefined;
+      return wanted.equals(bytes) ? given : undefined;
     };
     // Wrong guesses at a value that stands still are no lost races.
     const isLost = ({ succeeded }: AtomicResult<T | Missing>) => !succeeded && hasMoved;
-    return this.calls.run(CHANGE, options, (signal) =>
+    const compare = (signal: AbortSignal) =>
       this.#comparisons.run({ expected: wanted.toString('latin1'), signal, isLost }, (contest) =>
         this.#change({ change, signal, contest }),
-      ),
-    );
+      );
+    return await this.calls.request(CHANGE, options, compare, this.termsOfChange(wanted.length + given.data.length));
   }
 
   /** Replaces the value, and returns the old one as `preValue`. Creates the znode if it is missing. */
-  trySet(value: T, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
-    return this.change(() => ({ value }), options);
+  async trySet(value: T, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
+    const given = this.#toGiven(value);
+    return await this.change(() => given, options, given.data.length);
   }
 
   /** Creates the znode. Resolves to false if it exists. */
   async initialize(value: T, options: AtomicCallOptions = {}): Promise<boolean> {
-    const { succeeded } = await this.change((_found, isThere) => (isThere ? undefined : { value }), options);
+    const given = this.#toGiven(value);
+    const { succeeded } = await this.change(
+      (_found, isThere) => (isThere ? undefined : given),
+      options,
+      given.data.length,
+    );
     return succeeded;
   }
 
   /** Computes the new value from the current one and writes it. Retries after conflicts. */
-  protected change(change: Change<T, Missing>, options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing>> {
-    return this.calls.run(CHANGE, options, (signal) => this.#change({ change, signal, contest: this.#newContest() }));
+  protected change(
+    change: Change<T, Missing>,
+    options: AtomicCallOptions = {},
+    dataBytes = 0,
+  ): Promise<AtomicResult<T | Missing>> {
+    const work = (signal: AbortSignal) => this.#change({ change, signal, contest: this.#newContest() });
+    return this.calls.request(CHANGE, options, work, this.termsOfChange(dataBytes));
+  }
+
+  /** @internal A change under a lock waits for other processes. */
+  termsOfChange(dataBytes: number): RequestTerms {
+    return { dataBytes, mayTakeLong: this.#parts.options.promotedToLock !== undefined };
+  }
+
+  #toGiven(value: T): Required<NewValue<T>> {
+    return { value, data: serialize(this.#parts.serializer, this.path, value) };
   }
 
   #newContest(): Contest {
@@ -254,7 +282,7 @@ export class AtomicZnode<T, Missing> {
     const changed = change(found, stat !== undefined);
     if (changed === undefined) return { kind: 'left', found };
     if (!isForced) assertConditional(this.path, version);
-    const data = serialize(this.#parts.serializer, this.path, changed.value);
+    const data = changed.data ?? serialize(this.#parts.serializer, this.path, changed.value);
     const zxid = !isForced && isYoung(stat) ? stat?.mzxid : undefined;
     return (await writeIfUnchanged(this.#client, this.path, { data, version, zxid, stat, signal, givesWay: !hasTurn }))
       ? { kind: 'written', found, written: changed.value }

@@ -41,7 +41,8 @@ class CachedAtomicNumber<T extends number | bigint> {
    * @throws ConnectionLossError if it is unknown whether a block was taken. The next call takes another one.
    */
   next(options: AtomicCallOptions = {}): Promise<AtomicResult<T>> {
-    return this.#number.calls.run('next(options)', options, (signal) => this.#draw(signal));
+    const number = this.#number;
+    return number.calls.request('next(options)', options, (signal) => this.#draw(signal), number.termsOfChange(0));
   }
 
   async #draw(signal: AbortSignal): Promise<AtomicResult<T>> {

@@ -37,6 +37,7 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { ANY_VERSION, FATE, newFate, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { keepValue } from '../container/keep-znode.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { GateClosed } from './contest.ts';
 import { isEphemeral, lineOf, MARK } from './line-names.ts';
@@ -88,6 +89,8 @@ export async function writeIfUnchanged(
   write: ConditionalWrite,
 ): Promise<boolean> {
   if (isEphemeral(write.stat)) return writeUnmarked(client, path, write);
+  const mayFill = write.version !== undefined && (write.version <= 0 || write.data.length === 0);
+  if (mayFill && !(await keepValue(client, path, write))) return false;
   try {
     return await writeMarked(client, path, write);
   } catch (error) {

@@ -46,7 +46,7 @@ export interface GroupMemberEvents<T> extends ErrorEvents {
 /**
  * Joins a group and lists its members. The list always includes this member, and can still be read after `close()`.
  * After a lost session, the member joins again. Members that outlive an outage stay listed, as in a `ServiceCache`. A
- * persistent znode at `<path>/<id>` is replaced, as by `PersistentNode`.
+ * znode at `<path>/<id>` is taken over, or left alone, as by `PersistentNode`.
  *
  * ```ts
  * await using member = await new GroupMember(client, '/group', 'node-1', { data: 'host:1', serializer: string }).start();

@@ -26,7 +26,7 @@ import { mayBeIgnored } from '../lifecycle/error-events.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
 import type { NeededOptionsFor } from '../serializer/serializer.ts';
 import { type Next, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
-import { PersistentNode, type PersistentNodeEvents, type PersistentNodeOptions } from './persistent-node.ts';
+import { OWN_CHILD, PersistentNode, type PersistentNodeEvents, type PersistentNodeOptions } from './persistent-node.ts';
 
 /** Options of a {@link PersistentTtlNode}. */
 export interface PersistentTtlNodeOptions<T = Uint8Array>
@@ -55,6 +55,9 @@ const TTL_MS_MAX = 0xff_ffff_ffff;
  * Keeps a znode that outlives the session. The servers delete it when the node has stopped writing and its time to live
  * has passed. If it expires during an outage, the node creates it again. Every server needs
  * `extendedTypesEnabled=true`: otherwise `waitForInitialCreate()` rejects with `UnimplementedError`.
+ *
+ * It takes over the znode of an earlier run, which it knows by the child. Another znode with other data stays as it is, as
+ * for `PersistentNode`.
  *
  * ```ts
  * await using node = new PersistentTtlNode(client, '/jobs/j1', { ttlMs: 60_000, data: 'mine', serializer: string }).start();
@@ -87,7 +90,13 @@ export class PersistentTtlNode<T = Uint8Array> extends Listenable<PersistentNode
     this.#childPath = joinPath(path, childNodeName);
     this.#loop = new RecipeLoop(client, path);
     const mode = CreateMode.PERSISTENT_WITH_TTL;
-    this.#node = new PersistentNode(client, path, { ...nodeOptions, mode, ttlMs, keepOnClose: true });
+    this.#node = new PersistentNode(client, path, {
+      ...nodeOptions,
+      mode,
+      ttlMs,
+      keepOnClose: true,
+      [OWN_CHILD]: this.#childPath,
+    });
     this.#node.on('nodeCreated', this.#loop.wake);
   }
 
@@ -142,7 +151,7 @@ export class PersistentTtlNode<T = Uint8Array> extends Listenable<PersistentNode
   }
 
   async #touch(): Promise<Next<never>> {
-    if (this.#node.actualPath === undefined) return SLEEP;
+    if (!this.#node.hasZnode) return SLEEP;
     const { signal } = this.#closing;
     try {
       await this.#client.setData(this.#childPath, this.#client.defaultData, { signal });

@@ -121,6 +121,17 @@ class SweptRecipes {
         DistributedAtomicLong counter = new DistributedAtomicLong(client, path + "/counter", new RetryNTimes(3, 10));
         return () -> check(counter.increment().succeeded());
       }
+      case "own-counter": {
+        DistributedAtomicLong counter = new DistributedAtomicLong(client, path, new RetryNTimes(3, 10));
+        return () -> check(counter.increment().succeeded());
+      }
+      case "own-barrier": {
+        DistributedBarrier barrier = new DistributedBarrier(client, path);
+        return () -> {
+          barrier.setBarrier();
+          barrier.removeBarrier();
+        };
+      }
       case "member":
         return () -> {
           try (GroupMember member = new GroupMember(client, path, "java")) {

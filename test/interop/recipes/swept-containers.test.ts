@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type CuratorFramework, connect } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, OPEN_ACL, Permission } from 'zookeeper-client-ts';
 import {
   DistributedAtomicLong,
   DistributedBarrier,
@@ -21,7 +21,9 @@ import {
   LeaderLatch,
   LeaderSelector,
   makeServiceInstance,
+  model,
   ServiceDiscovery,
+  SharedValue,
   SimpleDistributedQueue,
   string,
 } from 'zookeeper-recipes-ts';
@@ -32,6 +34,7 @@ import {
   whyNotWithout,
 } from '../../support/apache/apache-zookeeper.ts';
 import { CrossPeer } from '../../support/apache/cross-peer.fixture.ts';
+import { CONTAINERS, STORES_IN_CONTAINERS } from '../../support/recipes/stored-values.fixture.ts';
 
 const JARS = [
   ...['zookeeper', 'zookeeper-jute', 'guava', 'slf4j-api', 'slf4j-nop'],
@@ -164,6 +167,62 @@ describe.skipIf(missing !== undefined)("across the server's sweeps", () => {
     await java?.[Symbol.asyncDispose]();
     await Promise.all(all.map((client) => client.close()));
     await server?.stop();
+  });
+
+  it.each(STORES_IN_CONTAINERS)('$call stays in $container', async ({ store, make }) => {
+    const path = newPath();
+    const empty = await make(all[0], path);
+    const stored = await store(all[0], path);
+    await empty();
+    await untilSweep();
+    expect((await all[0].getData(path)).data).toEqual(stored);
+    expect(await model(`${path}/{name}`, string).all(all[0]).get()).toEqual(new Map());
+    await model(path, string).at(all[0]).delete();
+    expect(await all[0].checkExists(path)).toBeUndefined();
+  });
+
+  it("Java's counter goes on in a container that ours keeps", async () => {
+    const path = newPath();
+    const empty = await CONTAINERS['a parent'](all[0], path);
+    const counter = new DistributedAtomicLong(all[0], path);
+    await counter.increment();
+    await empty();
+    await java.open('own-counter', path);
+    await java.use(path);
+    await untilSweep();
+    expect(await counter.increment()).toMatchObject({ postValue: 3n });
+  });
+
+  it('a value in a znode of its own gets no child, also if it begins empty', async () => {
+    const [counted, shared] = [newPath(), newPath()];
+    for (const client of all) await new DistributedAtomicLong(client, counted).increment();
+    await using _first = await new SharedValue(all[0], shared, '', { serializer: string }).start();
+    await using second = await new SharedValue(all[1], shared, '', { serializer: string }).start();
+    for (const text of ['new', '', 'newer']) await second.setValue(text);
+    for (const path of [counted, shared]) await all[2].sync(path).then(() => all[2].delete(path));
+  });
+
+  it('a value that may not have a child is refused in a parent, and stored in any other znode', async () => {
+    const [parent, plain] = [newPath(), newPath()];
+    await CONTAINERS['a parent'](all[0], parent);
+    await all[0].create(plain);
+    const acl = OPEN_ACL.map((entry) => ({ ...entry, perms: Permission.READ | Permission.WRITE }));
+    for (const path of [parent, plain]) await all[0].setACL(path, acl);
+    await expect(model(parent, string).at(all[0]).set('new')).rejects.toThrow(`${parent} may be a container`);
+    await model(plain, string).at(all[0]).set('new');
+    expect(String((await all[0].getData(plain)).data)).toBe('new');
+  });
+
+  it('a barrier refuses a parent, but not a barrier that has become one. Java opens it', async () => {
+    const [parent, path] = [newPath(), newPath()];
+    await CONTAINERS['a parent'](all[0], parent);
+    await expect(new DistributedBarrier(all[0], parent).setBarrier()).rejects.toThrow('a path of its own');
+    const [outer, inner] = [path, `${path}/inner`].map((each) => new DistributedBarrier(all[0], each));
+    for (const barrier of [outer, inner, outer]) await barrier.setBarrier();
+    await inner.removeBarrier();
+    await java.open('own-barrier', path);
+    await java.use(path);
+    await outer.waitOnBarrier({ timeoutMs: 0 });
   });
 
   describe.each([1, 3])('with %i of our clients', (count) => {

@@ -9,6 +9,7 @@
  */
 import { type CuratorFramework, hasCode, joinPath, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
 import { atExactVersion, shareClasses } from 'zookeeper-client-ts/internal';
+import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { Contest, GateClosed } from '../../value/contest.ts';
 import { Backoff } from '../../waiting/conflict-backoff.ts';
 import { pause } from '../../waiting/pause.ts';
@@ -143,6 +144,12 @@ export class UniqueIds {
   async #version(hasTurn: boolean): Promise<number> {
     for (;;) {
       const stat = await this.#client.checkExists(this.#versionPath);
+      if (stat?.dataLength) {
+        const path = this.#versionPath;
+        throw new RecipeStateError(`uniqueIds would overwrite the data of ${path}: give the queue another path`, {
+          path,
+        });
+      }
       if (stat?.numChildren && !hasTurn) throw new GateClosed();
       if (stat !== undefined) return stat.version;
       try {
