@@ -12,7 +12,7 @@ export const CALL_BYTES = 3 * 1024;
 /** Requests that were sent and have no reply. Further ones wait, so this also limits the socket's buffer. */
 export const SENT_BYTES_MAX = 32 * MIB;
 
-/** Calls that wait to be sent, or for a connection. Further ones are refused. The recipes' calls get as much again. */
+/** Calls that wait for a connection or a reply. Further ones are refused. The recipes' calls get as much again. */
 export const waitingBytesMax = (): number => heapBytesMax() / 3;
 
 /** So much may wait in any heap. Most programs stay below it, and never ask for the heap's limit. */

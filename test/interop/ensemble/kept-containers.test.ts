@@ -18,7 +18,7 @@ describe.skipIf(missing !== undefined)('in a mixed ensemble', () => {
     });
     onTestFinished(() => ensemble.stop());
     const own = ensemble.member(3);
-    await using client = await connect(`127.0.0.1:${own.port}`, { ensembleTracker: false });
+    await using client = await connect(own.connectString, { ensembleTracker: false });
     const paths = ['/data', '/counter', '/barrier'];
     for (const path of paths) await client.create(`${path}/child`, { containers: true });
     await client.setData('/data', 'checkpoint');
@@ -29,7 +29,7 @@ describe.skipIf(missing !== undefined)('in a mixed ensemble', () => {
     await expect.poll(top, { timeout: 20_000 }).toEqual(['counter', 'data', 'zookeeper']);
 
     await own.stop();
-    await ensemble.established(ensemble.others(own));
+    await ensemble.untilServing(ensemble.others(own));
     await ensemble.restart(own, ours);
     // Apache's leader sweeps once a minute, and our follower does as it says.
     await expect.poll(top, { timeout: 150_000, interval: 1_000 }).toEqual(['counter', 'zookeeper']);

@@ -21,6 +21,7 @@ export const JOB_FEATURE_ROWS: readonly Row[] = [
         isThin: true,
       },
       'JobQueue.removeAll': {
+        mayTakeLong: true,
         kind: write,
         call: (queue, options) => queue.removeAll('waiting', options),
         gives: 1,
@@ -56,6 +57,7 @@ export const JOB_FEATURE_ROWS: readonly Row[] = [
     after((stage) => addByOther(stage).then(() => settleByOther(stage, (job) => job.fail('planned')))),
     {
       'JobQueue.retryAll': {
+        mayTakeLong: true,
         kind: write,
         call: (queue, options) => queue.retryAll('failed', options),
         gives: 1,

@@ -81,6 +81,7 @@ export const JOB_ROWS: readonly Row[] = [
         opposite: (queue) => queue.remove('id'),
       },
       'JobQueue.addBulk': {
+        mayTakeLong: true,
         kind: write,
         call: (queue, options) => queue.addBulk([{ data: 'job' }], options),
         gives: [{ outcome: 'added' }],

@@ -43,6 +43,8 @@ export interface Call<S> {
   readonly createsPath?: boolean;
   /** It asks no server when it need not wait, so it waits in every situation. */
   readonly alwaysWaits?: boolean;
+  /** Its time grows with its work, so `operationTimeoutMs` counts only once the client has no connection. */
+  readonly mayTakeLong?: boolean;
   /** Another row sends the same requests. This one loses each reply, but meets other faults only at its first message. */
   readonly isThin?: boolean;
 }

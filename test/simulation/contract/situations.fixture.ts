@@ -200,9 +200,10 @@ async function endInTime(cell: Cell, outage: LineOutage): Promise<void> {
     if (outage !== 'without replies' && burst === 0) await stage.goOffline();
     await stage.sleep(limitMs / 5);
   }
-  await stage.sleep(limitMs);
-  // The first calls have begun before the outage was noticed.
-  const late = LINE.bursts * LINE.calls - tookMs.filter((ms) => ms <= limitMs * 1.1 + BRIEF_MS).length;
+  const noticedMs = outage === 'without replies' ? SESSION_TIMEOUT_MS : 3 * BRIEF_MS;
+  const allowedMs = limitMs + (cell.row.mayTakeLong ? noticedMs : BRIEF_MS);
+  await stage.sleep(allowedMs);
+  const late = LINE.bursts * LINE.calls - tookMs.filter((ms) => ms <= allowedMs).length;
   if (late > 0) problems.push(`${late} calls did not end in time`);
 }
 
