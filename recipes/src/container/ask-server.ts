@@ -28,8 +28,10 @@ export async function askServer(
 ): Promise<Answer | undefined> {
   if (knownServers(client) === 'silent') return undefined;
   const { stateChanges } = client;
-  const { connection } = client.watchScope;
-  const stat = await client.checkExists(joinPath(path, QUESTION), { signal });
+  const { connection, namespace } = client.watchScope;
+  // It names no znode, so the client's schemas don't apply.
+  const question = joinPath(namespace.toServer(path), QUESTION);
+  const stat = await client.retry((zk) => zk.exists(question), { signal });
   // ClickHouse Keeper has no containers.
   if (connection.features.product?.name === 'Keeper') {
     known.set(connection, { stateChanges, servers: 'keeping' });

@@ -1,6 +1,6 @@
 /** What a program or a recipe has stored does not vanish, and no recipe's own folder stays. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type CuratorFramework, connect, OPEN_ACL } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, OPEN_ACL, SchemaSet } from 'zookeeper-client-ts';
 import {
   bytes,
   DistributedAtomicValue,
@@ -69,6 +69,14 @@ describe('in a container', () => {
     expect([await textAt(client, '/barrier'), events]).toEqual(['', []]);
     await barrier.removeBarrier();
     await barrier.waitOnBarrier();
+  });
+
+  it('a model stores its value under schemas that allow no other path', async () => {
+    const { server } = await start();
+    const schemaSet = new SchemaSet([{ name: 'value', path: '/value' }], { useDefaultSchema: false });
+    await using client = await connect(server.connectString, { schemaSet });
+    await model('/value', string).at(client).set('new');
+    expect(await textAt(client, '/value')).toBe('new');
   });
 
   it('data and an ACL outlast a restart, and a restored snapshot', async () => {

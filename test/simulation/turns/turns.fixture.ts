@@ -202,6 +202,7 @@ export const places: Record<string, Place> = {
 export const withoutTurns: Record<string, string> = {
   'barrier/double-barrier.ts': 'whoever wins opens the barrier for all',
   'discovery/registration.ts': 'an instance has one owner',
+  'container/keep-znode.ts': "another client's write has the same effect",
   'jobs/': 'a change spans many znodes, and has the right of way of the job queue',
   'queue/consumer/': 'any consumer may take an item',
   'queue/producer/capacity.ts': 'a small batch requires no version, and follows each refusal',
