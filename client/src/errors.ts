@@ -196,7 +196,7 @@ export class FrameTooLargeError extends ZooKeeperError {
 }
 
 /**
- * A recipe did not create an ephemeral znode, because Apache's servers could not read the end of its session then. The
+ * An ephemeral znode was not created, because Apache's servers could not read the end of its session then. The
  * paths of a session's ephemeral znodes may have about twice `frameBytesMax`. There is room again when some are deleted.
  */
 export class EphemeralLimitError extends ZooKeeperError {

@@ -21,7 +21,7 @@ import {
   OperationTimeoutError,
 } from '../errors.ts';
 import { isRetryable, isTransient } from '../failure-table.ts';
-import { ITEM_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
+import { CALL_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
 import { type ListenerEntry, ListenerList } from '../listener-list.ts';
 import { describeError } from '../logger.ts';
 import { onAbort } from '../on-abort.ts';
@@ -312,7 +312,7 @@ class RetriedCall<T> implements RetryingCaller, PendingCall {
   /** `next` runs in a promise's handler, so that the attempts keep the caller's async context. */
   #wait(phase: 'connecting' | 'pausing', ms: number, next: (isConnected: boolean) => void): void {
     this.#phase = phase;
-    this.#calls.waitingBytes += ITEM_BYTES + this.#dataBytes;
+    this.#calls.waitingBytes += CALL_BYTES + this.#dataBytes;
     void new Promise<boolean>((resume) => {
       this.#resume = resume;
       this.#phaseTimer = this.#calls.host.clock.after(ms, () => resume(false));
@@ -324,7 +324,7 @@ class RetriedCall<T> implements RetryingCaller, PendingCall {
     if (this.#phaseTimer === undefined) return;
     this.#phaseTimer.cancel();
     this.#phaseTimer = undefined;
-    this.#calls.waitingBytes -= ITEM_BYTES + this.#dataBytes;
+    this.#calls.waitingBytes -= CALL_BYTES + this.#dataBytes;
   }
 
   #giveUp(reason: unknown): void {

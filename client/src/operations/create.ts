@@ -17,7 +17,6 @@ import { checkFlag, checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkAcl, checkMode, checkNewData, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { ANY_VERSION } from '../zookeeper/counters.ts';
-import { CREATOR } from '../zookeeper/ephemeral-writes.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { aclFor } from './acl-provider.ts';
 import { PROTECTED_ID } from './call-fate.ts';
@@ -190,13 +189,12 @@ class Creation implements Write<CreatedZnode> {
   }
 
   send(zk: ZooKeeper, caller: Caller | undefined, onUnanswered: OnUnanswered): Promise<CreatedZnode> {
-    const { path, acl, ttlMs, mode, data, options } = this.request;
+    const { path, acl, ttlMs, mode, data } = this.request;
     return zk.create(path, {
       acl,
       ttlMs,
       mode,
       data,
-      [CREATOR]: options[CREATOR],
       [CALLER]: caller,
       [ON_UNANSWERED]: onUnanswered,
     });

@@ -9,7 +9,6 @@ import type { Write } from '../resend/lost-writes.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkAcl, checkNewData, checkTtl, checkVersion, toBytes, toOwnBytes } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller, ON_UNANSWERED } from '../zookeeper/call.ts';
-import { CREATOR } from '../zookeeper/ephemeral-writes.ts';
 import type { MultiOperation, MultiResult } from '../zookeeper/multi.ts';
 import { bytesOfOperations } from '../zookeeper/multi.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -186,7 +185,6 @@ function toMultiOperation(scope: OperationScope, op: TransactionOp, at: string):
         acl,
         data,
         ttlMs: op.ttlMs,
-        ...(CREATOR in op && { [CREATOR]: op[CREATOR] }),
       };
     }
     case 'setData': {

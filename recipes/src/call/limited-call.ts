@@ -3,7 +3,9 @@
  * The work of a call sees one signal, which stands for both.
  */
 import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
-import { checkOptions, isError, optionNames, unlessAborted, warnOfMistake } from 'zookeeper-client-ts/internal';
+import { checkOptions, isError, optionNames, unlessAborted } from 'zookeeper-client-ts/internal';
+import { mayBeIgnored } from '../lifecycle/error-events.ts';
+import { OutageLimit } from '../waiting/outage-limit.ts';
 import { type AcquireTimeoutError, checkTimeout, withinTime } from './acquire-timeout.ts';
 
 /**
@@ -25,23 +27,56 @@ export function checkLimit(call: string, options: CallLimit): void {
   checkTimeout(options.timeoutMs);
 }
 
+const EXIT_CODE_MAX = 255;
+
 /**
  * The limit in the argument of a call that programs also use as a listener. It then gets an exit code, the name of a
- * signal, or an event, which set no limit. A number above 0 was probably meant as one.
+ * signal, or an event, which set no limit. A number that is too large for an exit code is meant as `timeoutMs`.
  */
-export function toListenerLimit(call: string, given: CallLimit | undefined): CallLimit {
-  if (typeof given === 'number' && given > 0)
-    warnOfMistake(`${call} ignores the number ${given}: pass { timeoutMs } to limit it`, toListenerLimit);
+export function toListenerLimit(given: CallLimit | undefined): CallLimit {
+  if (typeof given === 'number') return { timeoutMs: given > EXIT_CODE_MAX ? given : undefined };
   const { signal, timeoutMs } = given ?? {};
   return { signal: signal && typeof signal === 'object' ? signal : undefined, timeoutMs };
 }
 
-/** The options of `start`, which may be a listener. A plain object stays whole, so that its names are checked. */
-export const toStartOptions = (given: CallLimit): CallLimit =>
-  given?.constructor === Object ? given : toListenerLimit('start(options)', given);
+/**
+ * The `start` of a recipe, which may be a listener, and need not be awaited. Wrong options leave the recipe as it is, and
+ * their rejection must be handled: no `error` event reports it.
+ */
+export function startWith<T>(given: CallLimit, start: (limit: CallLimit) => Promise<T>): Promise<T> {
+  return orRejection(() => {
+    const limit = given?.constructor === Object ? given : toListenerLimit(given);
+    checkLimit('start(options)', limit);
+    return mayBeIgnored(start(limit));
+  });
+}
+
+/** For a call that returns a promise, and must not be `async`: what it throws at once becomes a rejection. */
+export function orRejection<T>(call: () => Promise<T>): Promise<T> {
+  try {
+    return call();
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
 
 /** `work` starts at once, so calls take effect in their order. It must give up when its signal fires. */
 type Work<T> = (signal: AbortSignal) => Promise<T>;
+
+export interface RequestTerms {
+  /** The size of the data that the call holds while it waits. */
+  readonly dataBytes?: number | undefined;
+  /** It waits for other processes, or makes any number of requests. So `operationTimeoutMs` limits only its wait for a server. */
+  readonly mayTakeLong?: boolean | undefined;
+}
+
+interface RunTerms extends Pick<RequestTerms, 'dataBytes'> {
+  readonly outage?: AbortSignal;
+  readonly defaultMs?: number | undefined;
+  readonly isUncounted?: boolean;
+}
+
+const NO_TERMS = {};
 
 /** The calls of one recipe. `call` is the signature to show in messages, such as `start(options)`. */
 export class LimitedCalls {
@@ -60,10 +95,35 @@ export class LimitedCalls {
     return await withinTime({ client: this.#client, path: this.#path, signal, timeoutMs }, work);
   }
 
-  /** A call that waits for a server. @throws OperationTimeoutError */
-  async run<T>(call: string, options: CallLimit, work: Work<T>): Promise<T> {
+  /** A call that waits for a server. Only its own options limit its time. @throws OperationTimeoutError */
+  run<T>(call: string, options: CallLimit, work: Work<T>): Promise<T> {
+    return this.#run(call, options, work, NO_TERMS);
+  }
+
+  /**
+   * A read or a write that may wait behind others of its client. It has the limits of a request, and they count from the
+   * call: `operationTimeoutMs`, and in an outage the retry policy.
+   * @throws OperationTimeoutError, ConnectionLossError
+   */
+  async request<T>(call: string, options: CallLimit, work: Work<T>, terms: RequestTerms = NO_TERMS): Promise<T> {
+    const client = this.#client;
+    const outage = OutageLimit.join(client);
     try {
-      return await this.waitForOthers(call, options, work);
+      const defaultMs = terms.mayTakeLong ? undefined : client.operationTimeoutMs;
+      return await this.#run(call, options, work, { outage: outage.signal, defaultMs, dataBytes: terms.dataBytes });
+    } finally {
+      outage.leave();
+    }
+  }
+
+  async #run<T>(call: string, options: CallLimit, work: Work<T>, terms: RunTerms): Promise<T> {
+    try {
+      checkOptions(call, options, OPTIONS);
+      const { outage, defaultMs, dataBytes, isUncounted } = terms;
+      const { signal } = options;
+      const timeoutMs = options.timeoutMs ?? defaultMs;
+      const limit = { client: this.#client, path: this.#path, signal, timeoutMs, outage, dataBytes, isUncounted };
+      return await withinTime(limit, work);
     } catch (error) {
       if (!hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT') || error === options.signal?.reason) throw error;
       const { cause, timeoutMs } = error;
@@ -79,10 +139,10 @@ export class LimitedCalls {
   /** Limits only the wait for `closed`: closing always goes on. The call may be a listener. */
   close(options: CallLimit | undefined, closed: Promise<void>, method = 'close'): Promise<void> {
     const call = `${method}(options)`;
-    const { signal, timeoutMs } = toListenerLimit(call, options);
+    const { signal, timeoutMs } = toListenerLimit(options);
     if (signal === undefined && timeoutMs === undefined) return closed;
     // A signal that has fired before, or a wrong limit, rejects the call without waiting.
     closed.catch(() => undefined);
-    return this.run(call, { signal, timeoutMs }, (limit) => unlessAborted(closed, limit));
+    return this.#run(call, { signal, timeoutMs }, (limit) => unlessAborted(closed, limit), { isUncounted: true });
   }
 }

@@ -410,7 +410,7 @@ describe('SharedValue and SharedCount', () => {
     const [a, b] = [await newClient(), await newClient()];
     await using first = await new SharedCount(a, '/shared/limit', 10).start();
     await using second = new SharedCount(b, '/shared/limit', 20);
-    expect(second.getCount()).toBe(20);
+    expect(() => second.getCount()).toThrow('nobody has started it');
     await second.start();
     expect([first.getCount(), second.getCount()]).toEqual([10, 10]);
     const told: number[] = [];
@@ -529,20 +529,6 @@ describe('SharedValue and SharedCount', () => {
     ]);
     expect((await client.getData('/count')).data.toString('hex')).toBe('0000000a');
     expect(String((await client.getData('/json')).data)).toBe('{"a":1}');
-  });
-
-  it('warns by name of one that is read, and never started', async () => {
-    const warnings: string[] = [];
-    const listen = (warning: Error) => warnings.push(warning.message);
-    process.on('warning', listen);
-    const client = await newClient();
-    const started = new SharedCount(client, '/started', 1);
-    const starting = started.start();
-    expect([started.getCount(), new SharedCount(client, '/forgotten', 2).getCount()]).toEqual([1, 2]);
-    await starting;
-    await started.close();
-    await expect.poll(() => warnings).toEqual([expect.stringContaining('the SharedCount of /forgotten')]);
-    process.off('warning', listen);
   });
 
   it('wrong use is refused: written before it is started, started twice, written when it is closed', async () => {

@@ -95,7 +95,7 @@ const ROWS: Record<string, Row> = {
 };
 
 async function treeOf(client: CuratorFramework, path = '/'): Promise<Record<string, string>> {
-  const tree = {};
+  const tree: Record<string, string> = {};
   for (const name of await client.getChildren(path)) {
     const child = `${path === '/' ? '' : path}/${name}`;
     const { data, stat } = await client.getData(child);

@@ -77,13 +77,17 @@ const machine = [
   /^recipes\/src\/telemetry\/(diagnostics|subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
   /^client\/src\/async-scopes\.ts$/,
+  // The standard streams: a line that can't be written must not end the process.
+  /^protocol\/src\/failed-output\.ts$/,
+  // The heap's limit. A simulation gets a fixed one.
+  /^client\/src\/heap\.ts$/,
   // nextTick: the end of the present event. It depends on no time.
   /^client\/src\/events\/turn-end\.ts$/,
   // Kerberos libraries are asynchronous, and nonces must be unpredictable.
   /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/login-options)\.ts$/,
   // createRequire: a bundle looks for a Prometheus package beside the program.
   /^recipes\/src\/telemetry\/prometheus-library\.ts$/,
-  // process: the schedules of all copies of the package. It only warns.
+  // process: the schedules of all copies of the package.
   /^recipes\/src\/schedule\/started-twice\.ts$/,
   // networkInterfaces: where others can reach this machine.
   /^recipes\/src\/discovery\/local-address\.ts$/,
@@ -96,7 +100,7 @@ const machine = [
 const layers: Record<PackageName, readonly string[]> = {
   protocol: [
     'names-by-number version',
-    'copies der create-mode error-code ids json lease-promise misread-flag op-code printable process-hold similar-names text thrown watch-event',
+    'copies der create-mode error-code failed-output ids json lease-promise op-code printable process-hold similar-names text thrown watch-event',
     'marshalling-error path properties sasl test-time',
     'asn1 jute',
     'codec framing',
@@ -105,6 +109,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'folder index internal tls',
   ],
   client: [
+    'heap',
     'async-scopes channels churn-map connection-state errors failure fifo-map get-or-create limits listener-list name-suggestions',
     'check-methods failure-table',
     'call-site deserialization-error logger on-abort retry usage-warnings',
@@ -126,7 +131,7 @@ const layers: Record<PackageName, readonly string[]> = {
   recipes: [
     'requests',
     'children habits lifecycle waiting',
-    'call json',
+    'call container json',
     'serializer',
     'telemetry',
     'ownership',

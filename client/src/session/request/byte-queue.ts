@@ -15,6 +15,10 @@ export class ByteQueue<Item extends object> {
     return this.#bytes;
   }
 
+  get size(): number {
+    return this.#front.length + this.#back.length;
+  }
+
   get first(): Item | undefined {
     return this.#front.length > 0 ? this.#front[this.#front.length - 1] : this.#back[0];
   }
