@@ -40,6 +40,7 @@ export class CuratorModule {
         withClient(CURATOR_LOCKS, (client) => lockManager(client, LOCKS_PATH)),
         withClient(CuratorHealthIndicator, (client) => new CuratorHealthIndicator(client)),
         provideHooks(ClientHooks),
+        withClient('CuratorStart', (client) => ({ onModuleInit: () => void inUse.add(client) })),
       ],
       exports: [CURATOR_OPTIONS, CuratorFramework, CURATOR_LOCKS, CuratorHealthIndicator],
     };
@@ -118,15 +119,27 @@ const provideHooks = (Hooks: typeof WorkHooks | typeof ClientHooks): FactoryProv
   inject: [CuratorFramework, CURATOR_OPTIONS, ModulesContainer],
 });
 
+/** The clients of applications that Nest has put together. They outlast a lazy module that fails. */
+const inUse = new WeakSet<CuratorFramework>();
+
 /** Nest's own message for a missing client would advise to provide it in our module. */
 function withClient<Others extends unknown[]>(
   provide: string | typeof CuratorHealthIndicator,
   make: (client: CuratorFramework, ...others: Others) => unknown,
   ...others: InjectionToken[]
 ): FactoryProvider {
-  const useFactory = (client: CuratorFramework | undefined, ...rest: unknown[]) => {
-    if (client !== undefined) return make(client, ...(rest as Others)); // Nest injects the tokens in their order
-    throw new IllegalStateError(`${provide} needs a client: import CuratorModule.forRoot(options) in the root module`);
+  const useFactory = async (client: CuratorFramework | undefined, ...rest: unknown[]) => {
+    if (client === undefined)
+      throw new IllegalStateError(
+        `${provide} needs a client: import CuratorModule.forRoot(options) in the root module`,
+      );
+    try {
+      return await make(client, ...(rest as Others)); // Nest injects the tokens in their order
+    } catch (error) {
+      // Nest calls no hook, and the connection would keep the process alive. It must see this error before those of the close.
+      if (!inUse.has(client)) setImmediate(() => void client.close());
+      throw error;
+    }
   };
   return { provide, useFactory, inject: [{ token: CuratorFramework, optional: true }, ...others] };
 }
