@@ -29,10 +29,10 @@ const POLL_MS = 100;
 const built = (file: string) => import(new URL(`../../dist/${file}`, import.meta.url).href);
 
 async function ours(system: System, address: string): Promise<Locks> {
-  const { connect, JobQueue, lockManager, recommended }: typeof Client & typeof Recipes = await built('index.js');
+  const { connect, JobQueue, lockManager }: typeof Client & typeof Recipes = await built('index.js');
   const connectString = system === 'embedded' ? (await built('embedded.js')).embedded(address) : address;
   const startedAt = performance.now();
-  const client = await connect(connectString, recommended);
+  const client = await connect(connectString);
   const locks = lockManager(client, '/locks');
   return {
     connectMs: performance.now() - startedAt,

@@ -3,7 +3,7 @@
  * `FourUses.java`. Queues deliver at least once, one item at a time.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { watch } from 'zookeeper-client-ts/rx';
 import { CuratorCache, DistributedQueue, InterProcessMutex, LeaderLatch, string } from 'zookeeper-recipes-ts';
 import { median } from './rates.ts';
@@ -11,7 +11,7 @@ import { median } from './rates.ts';
 const [hosts = '', root = '', tree = ''] = process.argv.slice(2);
 const ITEMS = 1000;
 
-const open = () => connect(hosts, { ...recommended, sessionTimeoutMs: 40_000 });
+const open = () => connect(hosts, { sessionTimeoutMs: 40_000 });
 const [first, second] = await Promise.all([open(), open()]);
 const all = [first, second, ...(await Promise.all(Array.from({ length: 6 }, open)))];
 

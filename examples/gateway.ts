@@ -29,7 +29,6 @@ import {
   type Ownership,
   oncePerPeriod,
   PathChildrenCache,
-  recommended,
   ServiceDiscovery,
   SharedCount,
   SharedValue,
@@ -43,7 +42,6 @@ const stopped = new Promise((resolve) => {
 /** How long an order may wait. After that, the gateway asks its client to retry. */
 const timeoutMs = 5_000;
 await using client = await connect(process.env.CONNECT ?? embedded('./data'), {
-  ...recommended,
   operationTimeoutMs: timeoutMs,
 });
 client.on('state', (state) => console.log(state));

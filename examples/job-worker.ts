@@ -8,7 +8,7 @@
  * the failed jobs new attempts. CONNECT names servers in place of the folder ./data.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { closeOnSignals, connect, type Job, JobQueue, recommended, UnrecoverableError } from 'curator-ts';
+import { closeOnSignals, connect, type Job, JobQueue, UnrecoverableError } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 async function send({ id, data: to, attempt, signal }: Job<string>): Promise<string> {
@@ -19,7 +19,7 @@ async function send({ id, data: to, attempt, signal }: Job<string>): Promise<str
 }
 
 const [command, delayMs = '0'] = process.argv.slice(2);
-const client = await connect(process.env.CONNECT ?? embedded('./data'), recommended);
+const client = await connect(process.env.CONNECT ?? embedded('./data'));
 const mails = new JobQueue<string, string>(client, '/jobs/mail');
 if (command === undefined) {
   mails.work(send, { concurrency: 8, attempts: 5, timeoutMs: 30_000 });

@@ -13,13 +13,13 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { connect, model, recommended } from 'curator-ts';
+import { connect, model } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 import { values$ } from 'curator-ts/rx';
 import { firstValueFrom, share, tap } from 'rxjs';
 import { z } from 'zod';
 
-await using client = await connect(process.env.CONNECT ?? embedded('./data'), recommended);
+await using client = await connect(process.env.CONNECT ?? embedded('./data'));
 
 const Configuration = model('/greeter/config', z.object({ greeting: z.string() }));
 let configuration = { greeting: 'hello' };

@@ -12,7 +12,6 @@ import {
   InterProcessMultiLock,
   InterProcessMutex,
   InterProcessSemaphoreV2,
-  recommended,
 } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
@@ -29,8 +28,8 @@ class Report {
 }
 
 const connectString = process.env.CONNECT ?? embedded('./data');
-await using alice = await connect(connectString, recommended);
-await using bob = await connect(connectString, recommended);
+await using alice = await connect(connectString);
+await using bob = await connect(connectString);
 
 // One at a time, in the order in which they came.
 const report = new Report();
@@ -64,7 +63,7 @@ const mutex = new InterProcessMutex(alice, '/example/report');
 
 // A worker whose session is over has lost the lock. Its signal fires. If the worker ignores that, the report refuses
 // its token.
-const carol = await connect(connectString, recommended);
+const carol = await connect(connectString);
 const lost = await new InterProcessMutex(carol, '/example/report').acquire();
 await carol.close();
 console.log(`carol holds the lock: ${lost.isHeld()}`);

@@ -31,7 +31,7 @@ const lead = (signal: AbortSignal): Promise<void> =>
   });
 
 async function compete(): Promise<void> {
-  // Curator's builder, with a short session for a quick demonstration. A service uses `connect(hosts, recommended)`.
+  // Curator's builder, with a short session for a quick demonstration. A service uses `connect(hosts)`.
   const client = CuratorFramework.builder()
     .connectString(connectString)
     .sessionTimeoutMs(4000)

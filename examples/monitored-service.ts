@@ -14,7 +14,7 @@ import { context, propagation, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { CompositePropagator, W3CBaggagePropagator, W3CTraceContextPropagator } from '@opentelemetry/core';
 import { SimpleSpanProcessor, type SpanExporter, TracerProvider } from '@opentelemetry/sdk-trace';
-import { connect, DistributedQueue, InterProcessMutex, LeaderLatch, pinoLogger, recommended, string } from 'curator-ts';
+import { connect, DistributedQueue, InterProcessMutex, LeaderLatch, pinoLogger, string } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 import { collectSpans, tracedSerializer } from 'curator-ts/opentelemetry';
 import { collectMetrics } from 'curator-ts/prom-client';
@@ -47,7 +47,6 @@ await using _tracing = { [Symbol.asyncDispose]: () => provider.shutdown() };
 collectSpans({ requireParentSpan: true });
 collectMetrics({ registry: register });
 await using client = await connect(process.env.CONNECT ?? embedded('./data'), {
-  ...recommended,
   logger: pinoLogger(log),
   operationTimeoutMs: 10_000,
 });

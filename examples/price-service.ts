@@ -11,7 +11,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { connect, makeServiceInstance, recommended, ServiceDiscovery, UriSpec } from 'curator-ts';
+import { connect, makeServiceInstance, ServiceDiscovery, UriSpec } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 const stopped = new Promise((resolve) => {
@@ -22,7 +22,7 @@ const address = process.env.HOST ?? '127.0.0.1';
 const http = createServer((_request, response) => response.end('100')).listen(Number(process.env.PORT ?? 0), address);
 await once(http, 'listening');
 
-await using client = await connect(process.env.CONNECT ?? embedded('./data'), recommended);
+await using client = await connect(process.env.CONNECT ?? embedded('./data'));
 await using discovery = new ServiceDiscovery(client, '/shop/services').start();
 const instance = makeServiceInstance({
   name: 'prices',

@@ -9,7 +9,7 @@
  * `new DistributedQueue(client, '/queues/work', { serializer: json(), keepPaths: true }).put({ id: 'a', workMs: 100 })`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, DistributedQueue, json, recommended } from 'curator-ts';
+import { connect, DistributedQueue, json } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 interface Job {
@@ -30,7 +30,6 @@ async function work({ id, workMs }: Job, signal: AbortSignal | undefined): Promi
 }
 
 await using client = await connect(process.env.CONNECT ?? embedded('./data'), {
-  ...recommended,
   operationTimeoutMs: 10_000,
 });
 const stopped = new Promise((resolve) => {

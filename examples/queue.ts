@@ -11,7 +11,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { connect, DistributedQueue, json, recommended } from 'curator-ts';
+import { connect, DistributedQueue, json } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 const JOBS_EACH = 100;
@@ -22,7 +22,7 @@ interface Job {
 }
 
 /** Servers free a killed worker's jobs only when its session times out, so this demonstration takes a short one. */
-const OPTIONS = { ...recommended, sessionTimeoutMs: 4_000, connectionTimeoutMs: 4_000 };
+const OPTIONS = { sessionTimeoutMs: 4_000, connectionTimeoutMs: 4_000 };
 
 async function produce(name: string): Promise<void> {
   await using client = await connect(connectString, OPTIONS);

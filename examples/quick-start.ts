@@ -1,10 +1,10 @@
-import { CuratorFramework, closeOnSignals, JobQueue, lead, lockManager, recommended } from 'curator-ts';
+import { CuratorFramework, closeOnSignals, JobQueue, lead, lockManager } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 import { watch } from 'curator-ts/rx';
 
 // The fluent client. The processes of one machine share this folder, and you run no server.
-// For Apache's servers, use their address, such as 'zk1:2181,zk2:2181', and the options recommendedForApache.
-const client = CuratorFramework.builder(recommended).connectString(embedded('./data')).build().start();
+// For servers, ours or Apache's, use their address, such as 'zk1:2181,zk2:2181'.
+const client = CuratorFramework.builder().connectString(embedded('./data')).build().start();
 closeOnSignals(client, { timeoutMs: 8_000 });
 await client.create().orSetData().creatingParentsIfNeeded().forPath('/config/greeting', 'hello');
 

@@ -7,12 +7,12 @@
  * It uses the folder ./data, unless CONNECT names your servers.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, InterProcessReadWriteLock, LockUpgradeError, recommended } from 'curator-ts';
+import { connect, InterProcessReadWriteLock, LockUpgradeError } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 const connectString = process.env.CONNECT ?? embedded('./data');
-await using alice = await connect(connectString, recommended);
-await using bob = await connect(connectString, recommended);
+await using alice = await connect(connectString);
+await using bob = await connect(connectString);
 
 const catalogs = [alice, bob].map((client) => new InterProcessReadWriteLock(client, '/example/catalog'));
 const [ofAlice, ofBob] = catalogs as [InterProcessReadWriteLock, InterProcessReadWriteLock];

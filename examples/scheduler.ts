@@ -7,7 +7,7 @@
  * CONNECT names servers in place of the folder ./data; NAME is what this instance calls itself; CRON says when the job
  * runs (every minute), in the zone TIME_ZONE (UTC).
  */
-import { connect, hasCode, recommended, schedule } from 'curator-ts';
+import { connect, hasCode, schedule } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 const { CONNECT = embedded('./data'), NAME = `process ${process.pid}`, CRON = '* * * * *', TIME_ZONE } = process.env;
@@ -23,7 +23,7 @@ async function runJob(due: Date, token: bigint): Promise<string> {
   return JSON.stringify({ due, by: NAME, token: String(token) });
 }
 
-await using client = await connect(CONNECT, recommended);
+await using client = await connect(CONNECT);
 const stopRequested = new Promise((resolve) => process.once('SIGTERM', resolve).once('SIGINT', resolve));
 
 const options = { cron: CRON, timeZone: TIME_ZONE, catchUp: 'all', id: NAME } as const;

@@ -9,7 +9,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { buildUri, connect, makeServiceInstance, recommended, ServiceDiscovery, UriSpec } from 'curator-ts';
+import { buildUri, connect, makeServiceInstance, ServiceDiscovery, UriSpec } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 /** What its callers should know of an instance besides its address. */
@@ -24,7 +24,7 @@ async function offer(id: string) {
   const http = createServer((_request, response) => response.end(`hello from ${id}`)).listen(0, '127.0.0.1');
   await once(http, 'listening');
   const { port } = http.address() as AddressInfo; // it listens to a port
-  const client = await connect(connectString, recommended);
+  const client = await connect(connectString);
   const discovery = new ServiceDiscovery<Meta>(client, '/example/services').start();
   const instance = makeServiceInstance<Meta>({
     name: 'greeter',
@@ -45,7 +45,7 @@ async function offer(id: string) {
 const [one, two] = [await offer('one'), await offer('two')];
 
 // The process that uses it.
-await using client = await connect(connectString, recommended);
+await using client = await connect(connectString);
 await using discovery = new ServiceDiscovery<Meta>(client, '/example/services').start();
 await using greeters = await discovery.serviceProvider('greeter').start();
 await using cache = await discovery.serviceCache('greeter').start();

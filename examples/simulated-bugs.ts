@@ -12,13 +12,13 @@ import { simulate } from 'curator-ts/testing/simulate';
 
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CuratorCache, connect, JobQueue, recommended, string } from 'curator-ts';
+import { CuratorCache, connect, JobQueue, string } from 'curator-ts';
 
 // A consumer is not idempotent
 // A job runs again if its worker dies between the work and the acknowledgement. The other system must recognize it.
 
 async function startPayer(hosts: string, bank: { pay(order: number, key?: string): Promise<void> }) {
-  const payments = new JobQueue<number>(await connect(hosts, recommended), '/payments');
+  const payments = new JobQueue<number>(await connect(hosts), '/payments');
   payments.work((job) => bank.pay(job.data, job.id)); // wrong: payments.work((job) => bank.pay(job.data));
 }
 
@@ -32,7 +32,7 @@ test('no order is paid twice', () =>
         if (key !== undefined) keys.add(key);
       },
     });
-    const payments = new JobQueue<number>(await connect(hosts, recommended), '/payments');
+    const payments = new JobQueue<number>(await connect(hosts), '/payments');
     for (let order = 0; order < 20; order++) await payments.add(order, { delayMs: order * 5000 });
     for (const name of ['a', 'b']) world.process(name, () => startPayer(hosts, bank));
     world.always('each order once', () => new Set(paid).size === paid.length);
@@ -44,7 +44,7 @@ test('no order is paid twice', () =>
 // A cache is always a little behind, and far behind in an outage. Let the server compare the version.
 
 async function sellSeats(hosts: string, printer: { print(seat: number): Promise<void> }) {
-  const client = await connect(hosts, recommended);
+  const client = await connect(hosts);
   const cache = await new CuratorCache(client, '/seat', { serializer: string }).start();
   for (;;) {
     await sleep(Math.random() * 10_000);
@@ -63,7 +63,7 @@ async function sellSeats(hosts: string, printer: { print(seat: number): Promise<
 test('no seat is sold twice', () =>
   simulate({ seeds: 200 }, async (world) => {
     const hosts = await world.ensemble(3);
-    await (await connect(hosts, recommended)).create('/seat', { data: '1' });
+    await (await connect(hosts)).create('/seat', { data: '1' });
     const tickets: number[] = [];
     const printer = world.service('printer', { print: (seat: number) => void tickets.push(seat) });
     for (const name of ['a', 'b']) world.process(name, () => sellSeats(hosts, printer));

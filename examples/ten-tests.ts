@@ -18,7 +18,6 @@ import {
   LeaderSelector,
   PersistentNode,
   PersistentWatcher,
-  recommended,
   string,
 } from 'curator-ts';
 import { TestingServer } from 'curator-ts/testing';
@@ -53,8 +52,8 @@ function startScheduler(client: CuratorFramework, runJob: (token: bigint) => Pro
 }
 
 test('a leader that has lost its session works no more', async () => {
-  await using first = await connect(server.connectString, recommended);
-  await using second = await connect(server.connectString, recommended);
+  await using first = await connect(server.connectString);
+  await using second = await connect(server.connectString);
   const runs: string[] = [];
   const job = (name: string) => () => {
     runs.push(name);
@@ -71,7 +70,7 @@ test('a leader that has lost its session works no more', async () => {
 // An instance that has lost its leadership must rejoin the election. Otherwise, nobody leads after some outages.
 
 test('an instance that has lost its session leads again', async () => {
-  await using client = await connect(server.connectString, recommended);
+  await using client = await connect(server.connectString);
   const tokens = new Set<bigint>();
   startScheduler(client, (token) => client.getData('/').then(() => tokens.add(token)));
   await until('it leads', () => tokens.size === 1);
@@ -92,7 +91,7 @@ async function sendInvoices(client: CuratorFramework, invoices: string[], send: 
 }
 
 test('work ends when its lock is lost', async () => {
-  await using client = await connect(server.connectString, recommended);
+  await using client = await connect(server.connectString);
   const sent: string[] = [];
   const sending = sendInvoices(client, ['first', 'second'], async (invoice) => {
     sent.push(invoice);
@@ -117,8 +116,8 @@ async function sell(client: CuratorFramework, askForPayment: () => Promise<unkno
 }
 
 test('who has lost the lock writes nothing', async () => {
-  await using client = await connect(server.connectString, recommended);
-  await using rival = await connect(server.connectString, recommended);
+  await using client = await connect(server.connectString);
+  await using rival = await connect(server.connectString);
   await client.create('/stock', { data: '10' });
   const selling = sell(client, async () => {
     await server.expireSession(client.sessionId);
@@ -138,7 +137,7 @@ async function report(client: CuratorFramework, signal: AbortSignal) {
 }
 
 test('a request that is cancelled does not take the lock', async () => {
-  await using client = await connect(server.connectString, recommended);
+  await using client = await connect(server.connectString);
   const mutex = new InterProcessMutex(client, '/locks/report');
   const held = await mutex.acquire();
   const request = new AbortController();
@@ -160,8 +159,8 @@ function startWorker(client: CuratorFramework, work: (job: string) => Promise<vo
 }
 
 test('a job is done by another worker when its own is killed', async () => {
-  await using client = await connect(server.connectString, recommended);
-  const killed = await connect(server.connectString, recommended);
+  await using client = await connect(server.connectString);
+  const killed = await connect(server.connectString);
   let started = '';
   const jobs = startWorker(killed, (job) => {
     started = job;
@@ -188,8 +187,8 @@ async function followLimit(client: CuratorFramework, apply: (limit: number) => v
 }
 
 test('a change during an outage is applied', async () => {
-  await using client = await connect(server.connectString, recommended);
-  await using admin = await connect(server.connectString, recommended);
+  await using client = await connect(server.connectString);
+  await using admin = await connect(server.connectString);
   await admin.create('/limit', { data: '10' });
   let limit = 0;
   await followLimit(client, (value) => {
@@ -208,7 +207,7 @@ async function placeOrder(client: CuratorFramework, data: string) {
 }
 
 test('an order is placed once, also when the answer is lost', async () => {
-  await using client = await connect(server.connectString, recommended);
+  await using client = await connect(server.connectString);
   await client.create('/orders');
   const fault = server.next('create').loseAnswer();
   await placeOrder(client, 'two tickets');
@@ -222,7 +221,7 @@ test('an order is placed once, also when the answer is lost', async () => {
 const path = '/instances/host-1';
 
 async function startInstance(connectString: string) {
-  const client = await connect(connectString, recommended);
+  const client = await connect(connectString);
   new PersistentNode(client, path).start(); // wrong: await client.create(path, { mode: 'EPHEMERAL', parents: true });
   return async function stop() {
     await client.close(); // wrong: without this line
@@ -231,7 +230,7 @@ async function startInstance(connectString: string) {
 
 test('an instance is registered again after it has lost its session', async () => {
   const stop = await startInstance(server.connectString);
-  await using client = await connect(server.connectString, recommended);
+  await using client = await connect(server.connectString);
   const isRegistered = async () => (await client.checkExists(path)) !== undefined;
   await until('it is registered', isRegistered);
   await server.expireSession(server.sessions[0] ?? assert.fail('the instance has no session'));
@@ -245,7 +244,7 @@ test('an instance is registered again after it has lost its session', async () =
 
 test('an instance that has stopped is not registered', async () => {
   const stop = await startInstance(server.connectString);
-  await using client = await connect(server.connectString, recommended);
+  await using client = await connect(server.connectString);
   await until('it is registered', async () => (await client.checkExists(path)) !== undefined);
   await stop();
   assert.equal(await client.checkExists(path), undefined);

@@ -4,7 +4,7 @@
  *
  *     npx tsx node_modules/curator-ts/examples/transactions.ts
  */
-import { BadVersionError, type CuratorFramework, connect, recommended } from 'curator-ts';
+import { BadVersionError, type CuratorFramework, connect } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 /** Reads both accounts, and writes both only if neither has changed since: else it starts over. */
@@ -27,7 +27,7 @@ async function transfer(client: CuratorFramework, { from, to, amount }: { from: 
 
 const connectString = embedded('./data');
 // All paths lie below the namespace, so the deletion below can't reach other data in the folder.
-const options = { ...recommended, namespace: 'example-bank' };
+const options = { namespace: 'example-bank' };
 await using alice = await connect(connectString, options);
 await using bob = await connect(connectString, options);
 

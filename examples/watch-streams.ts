@@ -6,14 +6,14 @@
  * npx tsx node_modules/curator-ts/examples/watch-streams.ts
  */
 
-import { connect, recommended } from 'curator-ts';
+import { connect } from 'curator-ts';
 import { states, watch } from 'curator-ts/rx';
 import { TestingServer } from 'curator-ts/testing';
 import { distinctUntilChanged, filter, firstValueFrom, map } from 'rxjs';
 
 await using server = await TestingServer.start();
-await using client = await connect(server.connectString, recommended);
-await using other = await connect(server.connectString, recommended);
+await using client = await connect(server.connectString);
+await using other = await connect(server.connectString);
 
 /** The present configuration, then each change: undefined while there is none. */
 const limit$ = watch(client, '/config').data$.pipe(

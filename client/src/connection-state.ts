@@ -31,10 +31,10 @@ export const isConnectedState = (state: ConnectionState | undefined): boolean =>
 
 /**
  * When recipes give up what they hold, after the connection is lost:
- * - `standard`: at once.
- * - `lease`: when a third of the session's lease is left, which gives the work time to stop. The servers must have stated
- *   that all members keep leases, or the client must have `proveLease`. Otherwise it is the same as `standard`.
- * - `session`: on LOST, which leaves the work no time to stop. With Apache's servers, that can be too late.
+ * - `lease`, the default: when a third of the session's lease is left, which gives the work time to stop. With ClickHouse
+ *   Keeper, and on Apache's servers with `proveLease: false`, it is the same as `standard`.
+ * - `standard`: at once, as in Curator.
+ * - `session`: on LOST, which leaves the work no time to stop. Where the client proves its lease, it is the same as `lease`.
  */
 export type ConnectionStateErrorPolicy = 'standard' | 'lease' | 'session';
 

@@ -1,6 +1,6 @@
 /** Connects the application's client. */
 import { Logger as NestLogger } from '@nestjs/common';
-import { type CuratorFramework, connect, InvalidArgumentError, type Logger, recommended } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, InvalidArgumentError, type Logger } from 'zookeeper-client-ts';
 import { checkFlag, checkMs, debugLogger, isLogging, nameOfKind } from 'zookeeper-client-ts/internal';
 import type { CuratorModuleOptions } from './options.ts';
 
@@ -17,7 +17,9 @@ export function connectClient(options: CuratorModuleOptions): Promise<CuratorFra
   if (shutdownTimeoutMs !== undefined) checkMs(shutdownTimeoutMs, 'shutdownTimeoutMs', { min: 0 });
   // A setting that is missing in the environment arrives as undefined, and must not undo a default.
   const given = Object.fromEntries(Object.entries(ofClient).filter(([, value]) => value !== undefined));
-  return connect(connectString, { ...recommended, logger: nestLogger(), ...given });
+  // A session that outlasts its process must not get the hour of a folder.
+  const sessionTimeoutMs = closeAtExit === false ? 40_000 : undefined;
+  return connect(connectString, { reentrant: false, sessionTimeoutMs, logger: nestLogger(), ...given });
 }
 
 /** Nest prints the level `debug` by default, where we have a line for each lock and retry. So those stay with `DEBUG`. */

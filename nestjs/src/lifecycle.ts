@@ -11,7 +11,7 @@
 import type { InjectionToken } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { type CuratorFramework, hasCode, IllegalStateError } from 'zookeeper-client-ts';
-import { announceKill, closeAtExit, JOBS_MS, workloadOf } from 'zookeeper-client-ts/internal';
+import { announceKill, JOBS_MS, workloadOf } from 'zookeeper-client-ts/internal';
 import type { LeaderHandle } from 'zookeeper-recipes-ts';
 import { findDecorated } from './discovery.ts';
 import type { CuratorModuleOptions } from './options.ts';
@@ -73,12 +73,7 @@ export class ClientHooks {
   constructor(client: CuratorFramework, options: CuratorModuleOptions, container: ModulesContainer) {
     this.#client = client;
     for (const module of modulesWith(container, ClientHooks)) module.distance = Number.POSITIVE_INFINITY;
-    if (!(options.closeAtExit ?? true)) {
-      client.outlastProcess();
-      return;
-    }
-    const undo = closeAtExit(client);
-    client.on('lifecycle', () => (client.lifecycle === 'STOPPED' ? undo() : undefined));
+    if (options.closeAtExit === false) client.outlastProcess();
   }
 
   /** @param signal if there is one, Nest ends the process with it after this hook */

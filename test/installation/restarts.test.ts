@@ -39,10 +39,10 @@ const QUEUES = ['mail', 'images', 'reports'];
 const toService = (timeoutMs: string, extra: string): string => `
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { closeOnSignals, connect, JobQueue, LeaderLatch, recommended } from 'curator-ts';
+import { closeOnSignals, connect, JobQueue, LeaderLatch } from 'curator-ts';
 
 const note = (what) => appendFileSync(process.env.JOURNAL, process.pid + ' ' + what + '\\n');
-const client = await connect(process.env.CONNECT, { ...recommended, sessionTimeoutMs: 120_000 });
+const client = await connect(process.env.CONNECT, { sessionTimeoutMs: 120_000 });
 const signalled = new Promise((resolve) => closeOnSignals(client, resolve, { timeoutMs: ${timeoutMs} }));
 ${extra}
 for (const name of ${JSON.stringify(QUEUES)}) {

@@ -51,11 +51,11 @@ for (const title of ['first', 'second']) {
 describe.each(runners)('%s runs tests that share a folder, and leaves no process behind', (name, runner) => {
   const test = `
 import assert from 'node:assert/strict';
-import { connect, lockManager, recommended } from 'curator-ts';
+import { connect, lockManager } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 test('locks', async () => {
-  const client = await connect(embedded('./data'), recommended);
+  const client = await connect(embedded('./data'));
   const token = await lockManager(client, '/locks').request('a', (lock) => lock.token);
   assert.ok(token > 0n);
   await client.close();

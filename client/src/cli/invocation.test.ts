@@ -13,13 +13,6 @@ describe('the command line', () => {
     expect(parseInvocation([])).toEqual({ kind: 'shell', options: DEFAULTS, form: 'text', command: [] });
   });
 
-  it('lets a command choose the timeout by its arguments', () => {
-    const extra = {
-      hold: { kind: 'program', timeoutMs: 1, timeoutMsFor: ([word]: string[]) => Number(word) },
-    } as never;
-    expect(parseInvocation(['hold', '7'], {}, extra)).toMatchObject({ options: { timeoutMs: 7 } });
-  });
-
   it('has the session timeout of a command that brings one, unless -timeout is given', () => {
     const extra = { hold: { kind: 'program', usage: '', timeoutMs: 10_000, run: async () => 0 } } as const;
     expect(parseInvocation(['hold'], {}, extra)).toMatchObject({ options: { timeoutMs: 10_000 } });

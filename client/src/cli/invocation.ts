@@ -109,8 +109,7 @@ export function parseInvocation(
   const command = extra[words[at] ?? ''];
   if (limit[0] !== undefined && !(command?.kind === 'client' && command.flags?.limit)) return unknown(limit[0]);
   const own = readLongOptions([...words.slice(at, at + 1), ...limit, ...words.slice(at + 1)], extra);
-  timeoutMs ??=
-    command?.kind === 'program' ? (command.timeoutMsFor?.(words.slice(at + 1)) ?? command.timeoutMs) : 30_000;
+  timeoutMs ??= command?.kind === 'program' ? command.timeoutMs : 30_000;
   const options = { connectString, timeoutMs, canBeReadOnly, waitsForConnection, frameBytesMax };
   return { kind: 'shell', options, configurationFile, form: own.form ?? form, command: own.words };
 }

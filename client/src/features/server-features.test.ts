@@ -24,7 +24,7 @@ describe.each([
   ['refuses them as unreadable (WatchManagerOptimized)', 'unreadable', 1],
 ])('a server that %s', (_, persistentWatches, questions) => {
   it('costs a stream no connection, and is not asked again once it has answered', async () => {
-    const { server, client } = await started({ paths: ['/a'] });
+    const { server, client } = await started({ paths: ['/a'], isOurs: false });
     server.persistentWatches = persistentWatches;
     const listener = listen(inWords);
     const states: string[] = [];
@@ -44,7 +44,7 @@ describe.each([
   });
 
   it('is no end for watches that came from another one', async () => {
-    const { server, client } = await started({ paths: ['/a', '/b'] });
+    const { server, client } = await started({ paths: ['/a', '/b'], isOurs: false });
     const listener = listen(inWords);
     const types: number[] = [];
     watch(client, '/a').data$.subscribe(listener);

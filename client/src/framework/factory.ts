@@ -4,7 +4,7 @@ import type { Lifecycle } from '../connection/framework-connection.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import type { RetryPolicy } from '../retry.ts';
 import { CuratorFramework } from './framework.ts';
-import type { ConnectOptions, CuratorFrameworkBuilder } from './options.ts';
+import type { CuratorFrameworkBuilder, FrameworkOptions } from './options.ts';
 
 /** The results of {@link CuratorFramework.getState}. */
 export const CuratorFrameworkState = { LATENT: 'LATENT', STARTED: 'STARTED', STOPPED: 'STOPPED' } as const;
@@ -21,11 +21,11 @@ export type CuratorFrameworkState = Lifecycle;
 // biome-ignore lint/complexity/noStaticOnlyClass: it is Curator's class
 export class CuratorFrameworkFactory {
   /** The same as {@link CuratorFramework.builder}. */
-  static builder(options?: ConnectOptions): CuratorFrameworkBuilder<CuratorFramework> {
+  static builder(options?: FrameworkOptions): CuratorFrameworkBuilder<CuratorFramework> {
     return CuratorFramework.builder(options);
   }
 
-  /** A client with Curator's defaults, so a lost connection ends its leaderships. For a service, prefer `builder(recommended)`. */
+  /** A client with this retry policy, and otherwise the defaults of {@link CuratorFramework.builder}. */
   static newClient(connectString: string, retryPolicy: RetryPolicy): CuratorFramework;
   static newClient(
     connectString: string,

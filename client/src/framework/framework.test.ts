@@ -81,12 +81,19 @@ const verbs: readonly [
 ];
 
 describe('building a client', () => {
-  const server = new FakeServer();
+  it('has the retry policy of connect, and a session of 40 s', async () => {
+    const server = new FakeServer();
+    const client = CuratorFramework.builder().connectString('zk1').ports(server.ports).build().start();
+    server.fate = () => (server.received.length <= 3 ? 'lose request' : undefined);
+    const outcome = outcomeOf(client.checkExists('/'));
+    await server.clock.advance(30_000);
+    expect([outcome.current, client.zookeeper.sessionTimeoutMs]).toMatchObject([{ value: { version: 0 } }, 40_000]);
+    expect(server.received).toHaveLength(4);
+  });
 
-  it('needs a retry policy', () => {
-    expect(() => CuratorFramework.builder().connectString('zk1').ports(server.ports).build()).toThrow(
-      InvalidArgumentError,
-    );
+  it.each([{ signal: AbortSignal.abort() }, { timeoutMs: 5 }])('refuses %o, because it does not wait', (options) => {
+    expect(() => CuratorFramework.builder({ namespace: 'a', ...options })).toThrow(InvalidArgumentError);
+    expect(() => CuratorFramework.builder({ namespace: 'a', ...options })).toThrow('pass it to blockUntilConnected()');
   });
 
   it('needs a connect string that can be read', () => {

@@ -174,6 +174,6 @@ describe('a process that stalls', () => {
       { state: 'LOST', session: '0x1', server: 'zk1:2181' },
       { state: 'RECONNECTED', session: '0x2', server: 'zk1:2181' },
     ]);
-    expect(lines[2]?.line).toMatch(/^LOST: session 0x1 .* nothing heard for 8000 ms.*blocked for at least 7000 ms/);
+    expect(lines[2]?.line).toMatch(/^LOST: session 0x1 .* nothing heard for 8000 ms.*blocked for at least 7333 ms/);
   });
 });

@@ -23,13 +23,13 @@ export class CheckedZnode {
 
   get path(): string {
     const { oldest } = this.#ephemerals;
-    const candidates = oldest === undefined ? [] : [SYSTEM_PATH, oldest, parentOf(oldest)];
+    const candidates = oldest === undefined ? [SYSTEM_PATH, '/'] : [SYSTEM_PATH, oldest, parentOf(oldest)];
     return candidates[this.#refusals % candidates.length] ?? SYSTEM_PATH;
   }
 
   /** Tries the first candidate before a holder's first check, with a read. The audit log has no reads. */
   prepare(): void {
-    if (this.#isPrepared || this.#ephemerals.isEmpty) return;
+    if (this.#isPrepared) return;
     this.#isPrepared = true;
     const { opCode, request } = operations.getData;
     this.#sendFirst({

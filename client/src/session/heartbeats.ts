@@ -1,25 +1,22 @@
 /**
- * Proves a lease on one connection to a server that promises none, such as Apache's. The argument and its assumptions are
- * in `docs/internals/decisions/0021-the-client-proves-its-lease.md`.
+ * The requests that keep the proof of a lease young, where those of the program don't. See `lease-proof.ts`.
  *
- * What must always hold: a time is confirmed only if it is both renewed and committed.
- * - Renewed: heartbeat A has marked the session in its follower. B is sent a margin after A's answer, so its answer
- *   follows a ping of the leader. C is sent after that, so it follows the ping's reply, which has the mark. C's answer
- *   renews A's time.
- * - Committed: a write of that time or later is answered. So any later leader began after it, and gives the session a
- *   whole timeout. A leader without a quorum still answers `sync`.
+ * What must always hold:
+ * - A heartbeat is sent only when a part of the proof is a quarter of the timeout old, and never two at once.
+ * - It is a `sync` only if the server is known to bear that. Otherwise it is a check, which the servers log.
  */
 import { ErrorCode, type JuteReader, OpCode, operations } from 'zookeeper-protocol-ts';
 import { errorFromCode } from '../errors.ts';
 import { type CheckedZnode, SYSTEM_PATH } from './checked-znode.ts';
 import type { Lease } from './lease.ts';
+import type { LeaseProof } from './lease-proof.ts';
 import type { SessionRequest } from './request/session-request.ts';
+import type { ServerVersion } from './server-version.ts';
 
-const PERIOD_MS_MAX = 1000;
-const PERIOD_SHARE = 1 / 16;
-const CHECK_PERIOD_SHARE = 1 / 4;
-/** For half a tick. If that is longer, the rest is missing from the third of the timeout in which work stops. */
-const MARGIN_SHARE = 1 / 10;
+/** Of the session timeout. The rest of the grace must outlast a frozen leader, and the election after it. */
+const AGE_SHARE_MAX = 1 / 4;
+/** Of the session timeout: the pause after a heartbeat that the server has refused. */
+const RETRY_SHARE = 1 / 32;
 
 /** A check that fails in these ways was committed too, for a living session. */
 const HARMLESS: readonly number[] = [ErrorCode.NO_AUTH, ErrorCode.NO_NODE];
@@ -33,29 +30,20 @@ export interface Holdings {
 
 interface HeartbeatsOptions {
   readonly lease: Lease;
+  readonly proof: LeaseProof;
   readonly holdings: Holdings;
   readonly checked: CheckedZnode;
-  /** When the handshake was sent, which renews the session in the leader itself. */
-  readonly handshakeAt: number;
+  readonly version: ServerVersion;
 }
 
-/** Times are those of the lease's clock. */
+/** For one connection. Times are those of the lease's clock. */
 export class Heartbeats {
-  readonly #lease: Lease;
-  readonly #holdings: Holdings;
-  readonly #checked: CheckedZnode;
-  #dueAt = Number.NEGATIVE_INFINITY;
+  readonly #it: HeartbeatsOptions;
+  #notBefore = Number.NEGATIVE_INFINITY;
   #underWaySince: number | undefined;
-  /** Those that are answered, and not yet known to have renewed the session. Oldest first. */
-  readonly #answered: { readonly sentAt: number; readonly answeredAt: number }[] = [];
-  #renewedAt: number;
-  #committedAt = Number.NEGATIVE_INFINITY;
 
-  constructor({ lease, holdings, checked, handshakeAt }: HeartbeatsOptions) {
-    this.#checked = checked;
-    this.#lease = lease;
-    this.#holdings = holdings;
-    this.#renewedAt = handshakeAt;
+  constructor(options: HeartbeatsOptions) {
+    this.#it = options;
   }
 
   /** When the heartbeat without an answer was sent. */
@@ -64,19 +52,33 @@ export class Heartbeats {
   }
 
   get dueAt(): number {
-    return this.#underWaySince === undefined ? this.#dueAt : Number.POSITIVE_INFINITY;
+    if (this.#underWaySince !== undefined) return Number.POSITIVE_INFINITY;
+    const { lease, proof } = this.#it;
+    const renewalDueAt = Math.max(proof.renewedAt + AGE_SHARE_MAX * lease.timeoutMs, proof.advancesAt);
+    return Math.max(Math.min(renewalDueAt, this.#commitDueAt), this.#notBefore);
   }
 
-  /** The next heartbeat, to be sent now. Undefined while one is under way. */
-  next(): SessionRequest | undefined {
-    if (this.#underWaySince !== undefined) return undefined;
-    const { timeoutMs } = this.#lease;
-    const sentAt = this.#lease.now();
-    const periodMs = Math.min(PERIOD_MS_MAX, PERIOD_SHARE * timeoutMs);
-    const isCheck =
-      !this.#holdings.isEmpty && sentAt + periodMs / 2 >= this.#committedAt + CHECK_PERIOD_SHARE * timeoutMs;
+  /** A session without znodes needs no commit: the create of the first one is that. */
+  get #commitDueAt(): number {
+    const { lease, proof, holdings } = this.#it;
+    return holdings.isEmpty ? Number.POSITIVE_INFINITY : proof.committedAt + AGE_SHARE_MAX * lease.timeoutMs;
+  }
+
+  /** Asks what the heartbeats need to know, when they are half due. So a short script asks nothing. */
+  prepare(): void {
+    const { lease, proof, checked, version } = this.#it;
+    if (lease.now() < proof.renewedAt + (AGE_SHARE_MAX / 2) * lease.timeoutMs) return;
+    version.ask();
+    checked.prepare();
+  }
+
+  /** The heartbeat that is due, to be sent now. */
+  next(): SessionRequest {
+    const { lease, checked, version } = this.#it;
+    const sentAt = lease.now();
+    const isCheck = !version.bearsSyncs || sentAt >= this.#commitDueAt;
     this.#underWaySince = sentAt;
-    const path = isCheck ? this.#checked.path : SYSTEM_PATH;
+    const path = isCheck ? checked.path : SYSTEM_PATH;
     return {
       opCode: isCheck ? OpCode.multi : OpCode.sync,
       path,
@@ -87,46 +89,19 @@ export class Heartbeats {
           : operations.sync.request.write(writer, { path }),
       onReply: (code, body) => {
         this.#underWaySince = undefined;
-        this.#dueAt = sentAt + periodMs;
-        // A throttled request may not have left the follower.
-        if (code !== ErrorCode.OK) return;
-        if (isCheck) this.#onChecked(body);
-        else this.#checked.prepare();
-        this.#onAnswer(sentAt);
-        // After a stall, the grace may not last for the usual pauses.
-        if (this.#lease.now() - this.#renewedAt > timeoutMs / 3) this.#dueAt = sentAt + periodMs / 4;
+        if (code !== ErrorCode.OK) this.#notBefore = sentAt + RETRY_SHARE * lease.timeoutMs;
+        else if (isCheck) this.#onChecked(body);
       },
       // The next connection starts over.
       onFailure: () => undefined,
     };
   }
 
-  /** A write of that time has its answer: a check, or one of the program. */
-  onCommitted(sentAt: number): void {
-    this.#committedAt = sentAt;
-    this.#confirm();
-  }
-
   #onChecked(body: JuteReader): void {
     const [result] = operations.multi.response.read(body);
     // The session has expired or moved. That drops the connection.
     if (result?.type === OpCode.error && !HARMLESS.includes(result.err)) throw errorFromCode(result.err);
-    if (result?.type === OpCode.error && result.err === ErrorCode.NO_AUTH) this.#checked.onRefused();
-    this.#holdings.verify();
-  }
-
-  #onAnswer(sentAt: number): void {
-    const answered = this.#answered;
-    const reportedUntil = (answered.at(-1)?.sentAt ?? Number.NEGATIVE_INFINITY) - MARGIN_SHARE * this.#lease.timeoutMs;
-    while (answered[0] !== undefined && answered[0].answeredAt <= reportedUntil) {
-      this.#renewedAt = answered[0].sentAt;
-      answered.shift();
-    }
-    answered.push({ sentAt, answeredAt: this.#lease.now() });
-    this.#confirm();
-  }
-
-  #confirm(): void {
-    this.#lease.confirm(Math.min(this.#renewedAt, this.#committedAt));
+    if (result?.type === OpCode.error && result.err === ErrorCode.NO_AUTH) this.#it.checked.onRefused();
+    this.#it.holdings.verify();
   }
 }

@@ -2,25 +2,30 @@
  * What a session knows about the time that it has left, across its connections.
  *
  * - The **lease** counts from the latest answered request. It decides when the session is given up.
- * - The **grace** counts from the latest confirmed request, and is a third of the timeout shorter. Under the error policy
- *   `lease`, it decides when ownerships end. Every answer confirms if the server has promised leases. Otherwise only
- *   `heartbeats.ts` does.
+ * - The **grace** counts from the latest confirmed request, and is a third of the timeout shorter. Every answer confirms if
+ *   the server has promised leases. Otherwise only `lease-proof.ts` does, and then no ownership outlasts the grace, under
+ *   any error policy.
  *
  * Requests are timed by {@link Lease.now}, which counts the machine's sleep. The ends are times of the monotonic clock.
  */
+import type { ConnectionStateErrorPolicy } from '../connection-state.ts';
 import type { ServerFeatures } from '../features/server-features.ts';
 import { LeaseClock } from './lease-clock.ts';
 import type { LeasePromise } from './lease-promise.ts';
 import { readTimeoutMs } from './timing/reconnect-and-ping-timing.ts';
 import type { Clock } from './transport.ts';
 
-/** `promised`: only where the servers promise leases. `proven`: elsewhere too, by heartbeats. */
-export type GraceKind = 'promised' | 'proven';
+/** What the ownerships of a session rely on. */
+export interface LeaseTerms {
+  readonly policy: ConnectionStateErrorPolicy;
+  /** Whether the session proves its lease where the servers promise none. */
+  readonly isProven: boolean;
+}
 
 interface LeaseOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
-  readonly grace: GraceKind | undefined;
+  readonly terms: LeaseTerms | undefined;
   readonly promise: Pick<LeasePromise, 'state'>;
   readonly features: Pick<ServerFeatures, 'product'> | undefined;
 }
@@ -28,6 +33,10 @@ interface LeaseOptions {
 const NEVER = Number.NEGATIVE_INFINITY;
 
 export class Lease {
+  /** Whether ownerships may outlast a connection. The session then leaves a silent server early, and reconnects in a hurry. */
+  readonly outlastsConnections: boolean;
+  /** Whether each connection asks for the servers' promise. */
+  readonly wantsPromise: boolean;
   /** The requested timeout, replaced by the granted one when a server answers. Resuming never raises it. */
   timeoutMs: number;
   readonly #options: LeaseOptions;
@@ -35,6 +44,8 @@ export class Lease {
   /** The send time of the latest answered request. */
   #lastContact = NEVER;
   #graceEnd = NEVER;
+  /** The latest statement, which may be that of an earlier connection. */
+  #wasPromised = false;
   /** See {@link giveUpAt}. Each answer ends it. */
   #stuck: { readonly sentAt: number; hasReachedServer: boolean } | undefined;
 
@@ -42,6 +53,9 @@ export class Lease {
     this.#options = options;
     this.#clock = new LeaseClock(options.clock);
     this.timeoutMs = options.timeoutMs;
+    const { terms } = options;
+    this.outlastsConnections = terms !== undefined && terms.policy !== 'standard';
+    this.wantsPromise = this.outlastsConnections || terms?.isProven === true;
   }
 
   now(): number {
@@ -73,15 +87,23 @@ export class Lease {
     return this.toMonotonic(Math.min(this.#graceEnd, this.#graceAfter(this.#lastContact)));
   }
 
+  /** When ownerships end whatever the connection does. Infinity unless the lease needs a proof. */
+  get proofEnd(): number {
+    if (!this.needsProof) return Number.POSITIVE_INFINITY;
+    // The new server has yet to repeat the promise, under which this policy uses the whole lease.
+    const usesLease = this.#wasPromised && this.#options.terms?.policy === 'session';
+    return this.graceEnd + (usesLease ? this.timeoutMs - readTimeoutMs(this.timeoutMs) : 0);
+  }
+
   /** Whether a lost connection would cost no ownership now. */
   get isInGrace(): boolean {
-    return this.#options.clock.now() < this.graceEnd;
+    return this.outlastsConnections && this.#options.clock.now() < this.graceEnd;
   }
 
   /** Whether a connection alone keeps no ownership. ClickHouse Keeper resumes no session, so a grace gains nothing there. */
   get needsProof(): boolean {
-    const { grace, promise, features } = this.#options;
-    return grace === 'proven' && promise.state !== 'made' && features?.product?.name !== 'Keeper';
+    const { terms, promise, features } = this.#options;
+    return terms?.isProven === true && promise.state !== 'made' && features?.product?.name !== 'Keeper';
   }
 
   /** As {@link needsProof}, once the server has said what it is. */
@@ -100,13 +122,14 @@ export class Lease {
 
   /** The server has made the promise, or has not. Until it says so, the grace of earlier connections lasts. */
   onStatement(): void {
-    if (this.#options.promise.state === 'made') this.confirm(this.#lastContact);
+    this.#wasPromised = this.#options.promise.state === 'made';
+    if (this.#wasPromised) this.confirm(this.#lastContact);
     else if (!this.needsProof) this.cancelGrace();
   }
 
   /** No leader can expire the session within a timeout of `sentAt`. */
   confirm(sentAt: number): void {
-    if (this.#options.grace !== undefined) this.#graceEnd = Math.max(this.#graceEnd, this.#graceAfter(sentAt));
+    if (this.wantsPromise) this.#graceEnd = Math.max(this.#graceEnd, this.#graceAfter(sentAt));
   }
 
   cancelGrace(): void {

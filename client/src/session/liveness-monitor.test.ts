@@ -14,8 +14,8 @@ function connected(options: Partial<SessionOptions> = {}) {
   const { link } = machine;
   link.accept();
   /** Calls `each` every 100 ms, until the connection is closed. @returns the time then */
-  const run = (ms: number, each: () => void) => {
-    for (const end = machine.now + ms; machine.now < end && !link.closed; machine.advance(100)) each();
+  const run = (ms: number, each: () => void, on = link) => {
+    for (const end = machine.now + ms; machine.now < end && !on.closed; machine.advance(100)) each();
     return machine.now;
   };
   return { machine, session, link, run };
@@ -51,22 +51,36 @@ describe('watch events', () => {
 });
 
 describe('a session that proves its lease', () => {
-  function proving(product: Product = { name: 'ZooKeeper' }, handler = DEAF) {
-    const started = connected({ grace: 'proven', features: Object.assign(new ServerFeatures(), { product }), handler });
-    const { session, link } = started;
+  const REFUSALS = new Map<number, number>([
+    [OpCode.exists, ErrorCode.NO_AUTH],
+    [OpCode.multi, ErrorCode.THROTTLED_OP],
+  ]);
+
+  function proving(product: Product = { name: 'ZooKeeper' }) {
+    const started = connected({
+      leaseTerms: { policy: 'lease', isProven: true },
+      features: Object.assign(new ServerFeatures(), { product }),
+    });
+    const { machine, session } = started;
     session.ephemerals.add('/lock');
+    // The holder is on its second connection. No server tells it a version.
+    started.link.fail();
+    machine.advance(0);
+    const { link } = machine;
+    link.accept();
+    const run = (ms: number, each: () => void) => started.run(ms, each, link);
     /** Answers what has been sent. Each `exists` is refused, which makes no promise and leaves the znode. */
-    const answer = ({ check = ErrorCode.OK as number, sync = ErrorCode.OK as number } = {}) => {
+    const answer = ({ check = ErrorCode.OK as number, isThrottled = false } = {}) => {
       for (const { xid, type } of link.requests.slice(link.answered)) {
         link.answered++;
         const result = check === ErrorCode.OK ? { type: OpCode.check } : { type: OpCode.error, err: check };
-        if (type === OpCode.multi) link.receive(repliedWith(xid, operations.multi.response, [result]));
-        else link.receive(replied(xid, { err: type === OpCode.exists ? ErrorCode.NO_AUTH : sync }));
+        if (type === OpCode.multi && !isThrottled) link.receive(repliedWith(xid, operations.multi.response, [result]));
+        else link.receive(replied(xid, { err: REFUSALS.get(type) ?? ErrorCode.OK }));
       }
     };
     answer();
     const confirmedAt = () => session.graceEnd - 20_000;
-    return { ...started, answer, confirmedAt };
+    return { machine, session, link, run, answer, confirmedAt };
   }
 
   test.each([ErrorCode.OK, ErrorCode.NO_AUTH])('is ready when its first check has the result %i', (check) => {
@@ -82,11 +96,11 @@ describe('a session that proves its lease', () => {
     expect([link.closed, confirmedAt()]).toEqual([true, Number.NEGATIVE_INFINITY]);
   });
 
-  test('counts from the earlier of its last check, and the heartbeat that is a margin and one more behind', () => {
+  test('counts from a ping that is a margin older than the first of two checks', () => {
     const { run, answer, confirmedAt } = proving();
     const seconds = Array.from({ length: 16 }, () => run(1000, answer) && confirmedAt() / 1000);
-    // The checks leave after 0, 7 and 14 s, and the margin is 3 s.
-    expect(seconds).toEqual([0, 0, 0, 0, 0, 0, 0, 3, 4, 5, 6, 7, 7, 7, 10, 11]);
+    // The checks leave when the proof is 7.5 s old. The margin is 3 s, and a ping leaves each second.
+    expect(seconds).toEqual([0, 0, 0, 0, 0, 0, 0, 4, 4, 4, 4, 8.5, 8.5, 8.5, 8.5, 8.5]);
   });
 
   test('keeps its grace although the event loop is blocked for an eighth of the timeout again and again', () => {
@@ -112,7 +126,10 @@ describe('a session that proves its lease', () => {
         .filter(({ type }) => type === OpCode.multi)
         .map(({ body }) => operations.multi.request.read(body)[0].request.path);
     run(60_000, () => answer({ check: hidden.includes(checked().at(-1)) ? ErrorCode.NO_AUTH : ErrorCode.OK }));
-    expect([checked().length, checked().filter((path) => hidden.includes(path))]).toEqual([9, refused]);
+    expect([checked().length, checked().filter((path) => hidden.includes(path))]).toEqual([
+      expect.toSatisfy((count: number) => count > 20),
+      refused,
+    ]);
   });
 
   test('sends one heartbeat at a time', () => {
@@ -123,16 +140,15 @@ describe('a session that proves its lease', () => {
 
   test('drops a connection that answers but proves nothing, and keeps its lease', () => {
     const { session, run, answer } = proving();
-    expect(run(60_000, () => answer({ sync: ErrorCode.THROTTLED_OP }))).toBe(20_000);
+    answer();
+    expect(run(60_000, () => answer({ isThrottled: true }))).toBe(20_000);
     expect(session.leaseEnd).toBeGreaterThanOrEqual(49_000);
   });
 
-  test('only pings ClickHouse Keeper, and says that it has no grace', () => {
-    let isTold = false;
-    const handler = { ...DEAF, onNoPromise: () => (isTold = true) };
-    const { session, link, run, answer } = proving({ name: 'Keeper', flags: Buffer.alloc(0) }, handler);
+  test('only pings ClickHouse Keeper', () => {
+    const { session, link, run, answer } = proving({ name: 'Keeper', flags: Buffer.alloc(0) });
     run(30_000, answer);
     expect(link.requests.map(({ type }) => type)).toEqual([OpCode.exists, OpCode.ping, OpCode.ping, OpCode.ping]);
-    expect([session.isReady, session.proofEnd, isTold]).toEqual([true, Number.POSITIVE_INFINITY, true]);
+    expect([session.isReady, session.proofEnd]).toEqual([true, Number.POSITIVE_INFINITY]);
   });
 });

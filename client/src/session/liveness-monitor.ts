@@ -7,15 +7,18 @@
  * - Only answers end a silence. Events arrive also when no request reaches the server.
  * - Where the lease needs a proof, a ready connection has a grace, or its session owns nothing. So the end of the grace
  *   is an outage like any other, and no recipe needs to know of the proof.
+ * - A session that owns nothing, and asks for nothing to own, only pings.
  */
-import { ErrorCode, requestKindOf, type Zxid } from 'zookeeper-protocol-ts';
+import { ErrorCode, OpCode, requestKindOf, type Zxid } from 'zookeeper-protocol-ts';
 import { SENT_BYTES_MAX } from '../limits.ts';
 import type { CheckedZnode } from './checked-znode.ts';
 import { hostName } from './connect-string.ts';
 import { Heartbeats, type Holdings } from './heartbeats.ts';
 import type { Lease } from './lease.ts';
+import { LeaseProof } from './lease-proof.ts';
 import type { InFlight, SessionRequest } from './request/session-request.ts';
 import { HAS_QUORUM, type Search, type ServerProbe, takesClients } from './server-probe.ts';
+import type { ServerVersion } from './server-version.ts';
 import type { Patience } from './timing/patience.ts';
 import { graceAfterStallMs, pingAfterMs, readTimeoutMs, STALL_MS_MIN } from './timing/reconnect-and-ping-timing.ts';
 import { SendWindow } from './timing/send-window.ts';
@@ -23,6 +26,12 @@ import type { Clock, HostAddress } from './transport.ts';
 
 /** Of the session timeout. With less grace, work could start only to be aborted before the next proof. */
 const READY_GRACE_SHARE = 1 / 5;
+
+/** Of the session timeout. A proof counts from a ping, so pings must be frequent even in a short session. */
+const MARKING_PING_SHARE = 1 / 16;
+
+/** With these, a request has not marked the session. */
+const UNMARKED: readonly number[] = [ErrorCode.SESSION_EXPIRED, ErrorCode.SESSION_MOVED, ErrorCode.THROTTLED_OP];
 
 /** Of the session timeout. A flood may hide that requests vanish, so half of the work's time to stop is kept. */
 const BEHIND_SHARE_MAX = 1 / 6;
@@ -39,6 +48,11 @@ export interface Monitored {
   readonly handshakeAt: number;
   readonly holdings: Holdings;
   readonly checked: CheckedZnode;
+  readonly version: ServerVersion;
+  /** Whether the session has ever asked for an ephemeral znode. */
+  mayOwnZnodes(): boolean;
+  /** Whether the next request to be sent creates an ephemeral znode. */
+  wantsZnode(): boolean;
   isClosing(): boolean;
   lastZxid(): Zxid;
   nextHost(): HostAddress;
@@ -55,6 +69,7 @@ export interface Monitored {
 
 export class LivenessMonitor {
   readonly #it: Monitored;
+  readonly #proof: LeaseProof;
   readonly #heartbeats: Heartbeats;
   readonly #window: SendWindow;
   #isReady: boolean;
@@ -77,9 +92,10 @@ export class LivenessMonitor {
     const now = monitored.clock.now();
     this.#it = monitored;
     this.#since = this.#lastHeard = this.#lastSent = this.#excusedUntil = now;
-    this.#heartbeats = new Heartbeats(monitored);
+    this.#proof = new LeaseProof(monitored.lease, monitored.handshakeAt);
+    this.#heartbeats = new Heartbeats({ ...monitored, proof: this.#proof });
     this.#window = new SendWindow(monitored.lease.timeoutMs);
-    this.#isReady = !this.#needsProof();
+    this.#isReady = this.#mayBeReady();
     if (monitored.readOnly) this.#lookForQuorum();
   }
 
@@ -93,7 +109,8 @@ export class LivenessMonitor {
   }
 
   get nextDeadline(): number {
-    return Math.min(this.#pingAt(), this.#probeAt(), this.#silenceEnd(), this.#proofEnd(), this.#leaseEnd());
+    const sendAt = Math.min(this.#beatAt(), this.#pingAt(), this.#probeAt());
+    return Math.min(sendAt, this.#silenceEnd(), this.#proofEnd(), this.#leaseEnd());
   }
 
   /** See `Session.isReady`. */
@@ -103,7 +120,23 @@ export class LivenessMonitor {
 
   /** The limit for the requests in flight. */
   get sentBytesMax(): number {
-    return this.#needsProof() ? this.#window.bytesMax(this.#it.clock.now()) : SENT_BYTES_MAX;
+    return this.#hasWindow() ? this.#window.bytesMax(this.#it.clock.now()) : SENT_BYTES_MAX;
+  }
+
+  /** See `InFlight.reportedAt`. */
+  get reportedAt(): number {
+    return this.#proof.reportedAt;
+  }
+
+  /**
+   * Whether an ephemeral znode may be created now. The answer to the first one completes the proof, and must leave the
+   * holder some time. Otherwise the create waits for a heartbeat.
+   */
+  get mayCreateZnode(): boolean {
+    const { lease, holdings } = this.#it;
+    if (!this.#needsProof() || !holdings.isEmpty) return true;
+    const provableEnd = lease.toMonotonic(this.#proof.reportedAt) + readTimeoutMs(lease.timeoutMs);
+    return this.#leavesTime(Math.max(lease.graceEnd, provableEnd));
   }
 
   onSent(): void {
@@ -135,23 +168,36 @@ export class LivenessMonitor {
     this.#stopProbe();
   }
 
+  /** The ping of that time has its answer. */
+  onPong(sentAt: number): void {
+    if (this.#needsProof()) this.#proof.onMarked(sentAt);
+  }
+
   /** Call it after the request has had its reply. */
-  onReply({ request, sentAt, bytes }: InFlight, { code, replyBytes }: { code: number; replyBytes: number }): void {
-    const { lease, holdings } = this.#it;
+  onReply(answered: InFlight, { code, replyBytes }: { code: number; replyBytes: number }): void {
     if (this.#needsProof()) {
+      const { request, sentAt, bytes } = answered;
       this.#window.onAnswered({ bytes, replyBytes }, this.#lastHeard);
-      if (code === ErrorCode.OK && requestKindOf(request.opCode) === 'write') this.#heartbeats.onCommitted(sentAt);
-      // A timer might have to wait for the program's next long computation.
-      if (this.#needsHeartbeats() && this.#lastHeard >= this.#pingAt()) this.ping();
+      if (!UNMARKED.includes(code)) this.#proof.onMarked(sentAt);
+      // A refusal may not have come from the leader.
+      const isWrite = requestKindOf(request.opCode) === 'write';
+      if (code === ErrorCode.OK && (isWrite || request.opCode === OpCode.sync))
+        this.#proof.onRoundTrip(answered, isWrite);
     }
     if (this.#isReady) return;
-    const hasTime = lease.graceEnd - this.#lastHeard > READY_GRACE_SHARE * lease.timeoutMs;
-    this.#isReady = !lease.needsProof || (lease.needsHeartbeats && (holdings.isEmpty || hasTime));
+    this.#isReady = this.#mayBeReady();
     if (this.#isReady) this.#it.onReady();
   }
 
+  /** Call it after answers, and when a create waits. A timer might have to wait for the program's next long computation. */
+  prove(): void {
+    if (!this.#isProving()) return;
+    this.#heartbeats.prepare();
+    this.#sendWhatIsDue(this.#it.clock.now());
+  }
+
   onTimer(now: number): void {
-    if (now >= this.#pingAt()) this.ping();
+    this.#sendWhatIsDue(now);
     if (now >= this.#probeAt()) this.#lookForAnswers();
   }
 
@@ -168,16 +214,22 @@ export class LivenessMonitor {
   }
 
   ping(): void {
+    // Our servers would answer it ahead of the heartbeat, and so hide that their leader is silent.
+    if (this.#heartbeats.underWaySince !== undefined) return;
     this.#lastPinged = this.#it.clock.now();
-    if (!this.#needsHeartbeats()) return this.#it.ping();
-    const heartbeat = this.#heartbeats.next();
-    if (heartbeat !== undefined) this.#it.send(heartbeat);
+    this.#it.ping();
+  }
+
+  #sendWhatIsDue(now: number): void {
+    if (now >= this.#beatAt()) this.#it.send(this.#heartbeats.next());
+    if (now >= this.#pingAt()) this.ping();
   }
 
   /** The connection has ended. */
   stop(): void {
     const { underWaySince } = this.#heartbeats;
     if (underWaySince !== undefined) this.#it.lease.onStuck(underWaySince);
+    this.#it.version.stop();
     this.#stopProbe();
   }
 
@@ -204,7 +256,22 @@ export class LivenessMonitor {
 
   #proofEnd(): number {
     const { lease, holdings } = this.#it;
-    return this.#needsProof() && this.#isReady && !holdings.isEmpty ? lease.graceEnd : Number.POSITIVE_INFINITY;
+    return this.#needsProof() && this.#isReady && !holdings.isEmpty ? lease.proofEnd : Number.POSITIVE_INFINITY;
+  }
+
+  #mayBeReady(): boolean {
+    const { lease, holdings } = this.#it;
+    return !this.#needsProof() || holdings.isEmpty || this.#leavesTime(lease.graceEnd);
+  }
+
+  #leavesTime(graceEnd: number): boolean {
+    const { clock, lease } = this.#it;
+    return graceEnd - clock.now() > READY_GRACE_SHARE * lease.timeoutMs;
+  }
+
+  /** Heartbeats wait behind the requests in flight, also behind those from before the znode was made. */
+  #hasWindow(): boolean {
+    return this.#needsProof() && this.#it.mayOwnZnodes();
   }
 
   /** A read-only server can prove nothing, and a closing session has given up what it owned. */
@@ -216,6 +283,15 @@ export class LivenessMonitor {
     return this.#needsProof() && this.#it.lease.needsHeartbeats;
   }
 
+  #isProving(): boolean {
+    const { holdings, wantsZnode } = this.#it;
+    return this.#needsHeartbeats() && (!holdings.isEmpty || (wantsZnode() && !this.mayCreateZnode));
+  }
+
+  #beatAt(): number {
+    return this.#isProving() ? this.#it.lease.toMonotonic(this.#heartbeats.dueAt) : Number.POSITIVE_INFINITY;
+  }
+
   /** A read-only server remains useful for reads even after the lease ends. */
   #leaseEnd(): number {
     return this.#it.readOnly ? Number.POSITIVE_INFINITY : this.#it.lease.end;
@@ -224,15 +300,18 @@ export class LivenessMonitor {
   /** With a grace, only an answered request replaces a ping: writes may wait for a slow disk, and pings don't. */
   #pingAt(): number {
     const { lease, patience } = this.#it;
-    if (this.#needsHeartbeats()) return lease.toMonotonic(this.#heartbeats.dueAt);
-    if (!this.#hasGrace()) return this.#lastSent + pingAfterMs(lease.timeoutMs);
-    return Math.max(lease.end - lease.timeoutMs, this.#lastPinged) + patience.pingAfterMs(lease.timeoutMs);
+    if (this.#heartbeats.underWaySince !== undefined) return Number.POSITIVE_INFINITY;
+    const marks = this.#needsHeartbeats();
+    if (!marks && !this.#hasGrace()) return this.#lastSent + pingAfterMs(lease.timeoutMs);
+    const pauseMs = Math.min(patience.pingAfterMs(lease.timeoutMs), (marks ? MARKING_PING_SHARE : 1) * lease.timeoutMs);
+    return Math.max(lease.end - lease.timeoutMs, this.#lastPinged) + pauseMs;
   }
 
   /** When to begin looking for a server that answers. */
   #probeAt(): number {
-    if (this.#probe !== undefined || !(this.#hasGrace() || this.#needsHeartbeats())) return Number.POSITIVE_INFINITY;
     const { lease, patience } = this.#it;
+    const mayMove = this.#hasGrace() || (lease.outlastsConnections && this.#needsHeartbeats());
+    if (this.#probe !== undefined || !mayMove) return Number.POSITIVE_INFINITY;
     // Only the answer to its first request extends the grace, so a new connection has little time.
     const waitMs =
       this.#lastAnswered === undefined
@@ -242,7 +321,8 @@ export class LivenessMonitor {
   }
 
   #hasGrace(): boolean {
-    return !this.#it.readOnly && Number.isFinite(this.#it.lease.graceEnd);
+    const { lease, readOnly } = this.#it;
+    return !readOnly && lease.outlastsConnections && Number.isFinite(lease.graceEnd);
   }
 
   /** A stalled process sends no pings, so the server's silence proves nothing. While the lease lasts, a ping decides. */

@@ -3,7 +3,7 @@ import type { KeeperState, SessionId, SetWatches2Request, WatcherEvent, Zxid } f
 import type { SaslClientMechanism } from 'zookeeper-protocol-ts/internal';
 import type { ServerFeatures } from '../features/server-features.ts';
 import type { Login } from './connection-login.ts';
-import type { GraceKind } from './lease.ts';
+import type { LeaseTerms } from './lease.ts';
 import type { Backoff } from './timing/reconnect-and-ping-timing.ts';
 import type { Connection, HostAddress, Ports, Transport } from './transport.ts';
 
@@ -22,9 +22,7 @@ export interface SessionHandler {
   onState(state: KeeperState): void;
   /** Every connection, and every attempt to make one, that has failed. */
   onConnectionFailure(address: HostAddress, error: Error): void;
-  /** A server has not promised that all members keep leases, or has ceased to. So there is no grace. */
-  onNoPromise?(server: string | undefined): void;
-  /** A server has lost its data, so the grace has ended before its time. */
+  /** A server has lost its data, or makes no promise. So the grace or the proof may end before its time. */
   onGraceCancelled?(): void;
   /** A connection has become ready, after it was reported. See `Session.isReady`. */
   onReady?(): void;
@@ -93,8 +91,8 @@ export interface SessionOptions {
   readonly replyBytesMax?: number | undefined;
   /** A server without a quorum will do, until one with a quorum is found. False by default. */
   readonly canBeReadOnly?: boolean | undefined;
-  /** None by default. `proven` needs `features`. */
-  readonly grace?: GraceKind | undefined;
+  /** By default, the session has no grace and proves nothing. A proof needs `features`. */
+  readonly leaseTerms?: LeaseTerms | undefined;
   readonly ports: Ports;
   /** Authenticates each connection before it is used. */
   readonly login?: Readonly<Login> | undefined;

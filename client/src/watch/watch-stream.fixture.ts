@@ -26,11 +26,19 @@ export interface Setting {
   readonly logger?: Logger;
   /** False: ZooKeeper 3.5. */
   readonly persistentWatches?: boolean;
+  readonly isOurs?: boolean;
 }
 
-export async function started({ paths = [], namespace, logger, persistentWatches = true }: Setting = {}) {
+export async function started({
+  paths = [],
+  namespace,
+  logger,
+  persistentWatches = true,
+  isOurs = true,
+}: Setting = {}) {
   const server = new FakeServer();
   server.persistentWatches = persistentWatches;
+  server.isOurs = isOurs;
   for (const path of paths) server.make(path);
   const client = build(server, namespace, logger).start();
   await server.clock.settle();

@@ -8,7 +8,7 @@ const PERSISTENT = ['child /a persistent', 'data /a persistent'];
 async function unknownServer() {
   const warnings: string[] = [];
   const logger = { debug: vi.fn(), info: vi.fn(), error: vi.fn(), warn: (line: string) => void warnings.push(line) };
-  const { server, client } = await started({ paths: ['/a'], logger });
+  const { server, client } = await started({ paths: ['/a'], logger, isOurs: false });
   const listener = listen(inWords);
   const states: string[] = [];
   client.on('state', (state) => states.push(state));

@@ -1,6 +1,5 @@
 /** The commands of `zkcli` that need recipes. Every start of `zkcli` loads this file, so it imports their code only on use. */
 import type { Commands } from 'zookeeper-client-ts/zkcli/internal';
-import { timeoutMsFor } from './lock-request.ts';
 import { flagsOf, JOBS_SYNTAX, LOCK_USAGE, linesOf, SCHEDULE_SYNTAX, type Syntax } from './usage.ts';
 
 /** The subcommand checks its own words and flags. */
@@ -18,10 +17,8 @@ export const recipeCommands: Commands = {
       '-n, -w seconds  give up at once, or after that time, if the lock is taken',
       '-E code  the exit code after giving up; 1 by default',
       '-s  share the lock with others that have -s',
-      "-p  prove the lease, for Apache's servers; -timeout is then 40000 by default",
     ],
-    timeoutMs: 10_000,
-    timeoutMsFor,
+    timeoutMs: 40_000,
     run: async (words, access) => (await import('./lock.ts')).runLock(words, access),
   },
   jobs: {

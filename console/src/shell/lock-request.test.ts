@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { timeoutMsFor, toRequest } from './lock-request.ts';
+import { toRequest } from './lock-request.ts';
 
 it.each([
   ['/a', { path: '/a', isShared: false, waitMs: Number.POSITIVE_INFINITY, conflictCode: 1, command: [] }],
   ['-n /a -s -- run -w 1 -- x', { waitMs: 0, isShared: true, command: ['run', '-w', '1', '--', 'x'] }],
   ['/a -w .25 -E0 -- run', { waitMs: 250, conflictCode: 0 }],
-  ['-w 0 /a -- run', { waitMs: 0, proveLease: false }],
-  ['/a -np', { waitMs: 0, proveLease: true }],
+  ['-w 0 /a -- run', { waitMs: 0 }],
+  ['/a -np', { waitMs: 0 }],
 ])('reads %s', (line, request) => {
   expect(toRequest(line.split(' '))).toMatchObject(request);
 });
@@ -21,9 +21,4 @@ it.each([
   ['/a --json', 'Unrecognized option: --json'],
 ])('refuses %s', (line, message) => {
   expect(() => toRequest(line.split(' '))).toThrow(message);
-});
-
-it('only its own flag -p lengthens the default session', () => {
-  const lines = ['/a -p -- run', '/a -- mkdir -p b', '-p'];
-  expect(lines.map((line) => timeoutMsFor(line.split(' ')))).toEqual([40_000, undefined, undefined]);
 });

@@ -1,11 +1,10 @@
-/** Reads the arguments of `zkcli lock`. The flags are those of `flock`, and `-p`. */
+/** Reads the arguments of `zkcli lock`. The flags are those of `flock`. */
 import { CommandError, parseArguments } from 'zookeeper-client-ts/zkcli/internal';
 import { LOCK_USAGE } from './usage.ts';
 
 export interface LockRequest {
   readonly path: string;
   readonly isShared: boolean;
-  readonly proveLease: boolean;
   /** How long to wait for the holders. Infinity without `-n` and `-w`. */
   readonly waitMs: number;
   readonly conflictCode: number;
@@ -20,6 +19,7 @@ export function toRequest(typed: readonly string[]): LockRequest {
   const { words, flags } = parseArguments(typed.slice(0, end), {
     n: 'switch',
     s: 'switch',
+    // It asks for a proof of the lease, which every client gives.
     p: 'switch',
     w: 'value',
     E: 'value',
@@ -35,15 +35,5 @@ export function toRequest(typed: readonly string[]): LockRequest {
   if (!/^\d+$/.test(code) || Number(code) > 255)
     throw new CommandError(`-E takes an exit code from 0 to 255, not ${code}`);
   const waitMs = flags.has('n') ? 0 : Number(seconds ?? Number.POSITIVE_INFINITY) * 1000;
-  return { path, isShared: flags.has('s'), proveLease: flags.has('p'), waitMs, conflictCode: Number(code), command };
-}
-
-/** With `-p`, the default session timeout is that of `recommendedForApache`, which outlasts an election. */
-export function timeoutMsFor(typed: readonly string[]): number | undefined {
-  try {
-    return toRequest(typed).proveLease ? 40_000 : undefined;
-  } catch {
-    // The command itself reports the mistake.
-    return undefined;
-  }
+  return { path, isShared: flags.has('s'), waitMs, conflictCode: Number(code), command };
 }

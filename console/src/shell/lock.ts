@@ -46,7 +46,7 @@ export async function runLock(words: readonly string[], access: ProgramAccess): 
   const wait = { until: performance.now() + request.waitMs, signal: signals.interrupted };
   let client: CuratorFramework | undefined;
   try {
-    client = await reachServers(access, request, wait);
+    client = await reachServers(access, wait);
     client.on('error', (error) => access.report(new CommandError(messageOf(error), { code: Object(error).code })));
     const held = await takeLock(client, request, wait);
     if (held === undefined) return request.conflictCode;

@@ -1,5 +1,5 @@
 /** The client of one command, with the connection settings of `zkcli`. */
-import { type ConnectOptions, type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { type ConnectOptions, type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { debugLogger } from 'zookeeper-client-ts/internal';
 import type { ClientAccess } from 'zookeeper-client-ts/zkcli/internal';
 
@@ -18,7 +18,6 @@ export const connectMsOf = (options: Options): number => (options.waitsForConnec
 export function openClient(options: Options, more: ConnectOptions): Promise<CuratorFramework> {
   const { connectString, timeoutMs, canBeReadOnly, frameBytesMax, tls, sasl } = options;
   return connect(connectString, {
-    ...recommended,
     ...{ canBeReadOnly, frameBytesMax, tls, sasl },
     sessionTimeoutMs: timeoutMs,
     connectionTimeoutMs: connectMsOf(options),

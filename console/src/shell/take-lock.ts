@@ -15,13 +15,12 @@ export interface Wait {
 /** Tries for as long as the wait lasts, so that a standby can start before the servers. It reports the first failure. */
 export async function reachServers(
   { options, report }: ProgramAccess,
-  { proveLease }: LockRequest,
   { until, signal }: Wait,
 ): Promise<CuratorFramework> {
   const stepMs = connectMsOf(options);
   for (let timeoutMs = stepMs, isFirst = true; ; isFirst = false) {
     try {
-      const client = await openClient(options, { canBeReadOnly: false, proveLease, timeoutMs, signal });
+      const client = await openClient(options, { canBeReadOnly: false, timeoutMs, signal });
       // The command outlives a killed `zkcli` for some seconds, so the lock must too.
       client.outlastProcess();
       return client;

@@ -1,6 +1,6 @@
 /** The syntax of the commands, for `help` and for their own refusals. */
 
-export const LOCK_USAGE = 'path [-n] [-w seconds] [-s] [-p] [-E code] [-- command args...]';
+export const LOCK_USAGE = 'path [-n] [-w seconds] [-s] [-E code] [-- command args...]';
 
 /** What follows the name of a subcommand. A word in brackets may be left out, and `[-name value]` is a flag. */
 export const JOBS_SYNTAX = {

@@ -8,7 +8,7 @@ import { startHost } from './start-host.ts';
  * Returns the connect string of a folder, and lets this process host the folder's server. The processes of one user on one
  * machine that name the same folder share all recipes.
  *
- *     const client = await connect(process.env.CONNECT ?? embedded('./data'), recommended);
+ *     const client = await connect(process.env.CONNECT ?? embedded('./data'));
  *
  * Nothing starts until a client connects. The folder is created then, and one of the processes runs the server in a worker
  * thread. When that process ends, another takes over, and sessions and locks outlast the change.

@@ -61,13 +61,16 @@ export class LeaseWatch {
   #startTimer(): void {
     const client = this.#client;
     const { clock } = client;
-    const dueAt = needsGrace(client) ? Math.min(client.graceEnd, clock.now() + GRACE_POLL_MS) : client.leaseEnd;
+    // A client drops its connection when the proof of its lease ends. Without a connection, only this timer notices that.
+    const endAt = needsGrace(client) ? client.graceEnd : client.connected ? Number.POSITIVE_INFINITY : client.proofEnd;
+    const polls = endAt < Number.POSITIVE_INFINITY;
+    const dueAt = polls ? Math.min(endAt, clock.now() + GRACE_POLL_MS) : client.leaseEnd;
     if (this.#dueAt <= dueAt) return;
     this.#timer?.cancel();
     this.#dueAt = dueAt;
     const leftMs = Math.max(dueAt - clock.now(), 0);
     // A skip of a `TestingClock` extends the lease by its own length.
-    this.#timer = startOwnTimer(clock, leftMs, this.#checkAll, needsGrace(client) ? leftMs : Number.POSITIVE_INFINITY);
+    this.#timer = startOwnTimer(clock, leftMs, this.#checkAll, polls ? leftMs : Number.POSITIVE_INFINITY);
   }
 
   #stopTimer(): void {

@@ -84,7 +84,7 @@ const fragments = GUIDES.flatMap((name) =>
 
 /** A project whose `main.mts` is a block of code, with the client and the imports that it leaves to its reader. */
 function projectOf(code) {
-  const { imports, body } = withImports(`const client = await connect(embedded('./data'), recommended);\n${code}`);
+  const { imports, body } = withImports(`const client = await connect(embedded('./data'));\n${code}`);
   const head = `import { embedded } from 'curator-ts/embedded';\n${imports.replace(/zookeeper-\w+-ts/g, 'curator-ts')}`;
   return openProject({ 'main.mts': `${head}\n${body}\nconsole.log('the end');` });
 }

@@ -1,12 +1,6 @@
 import { hostname } from 'node:os';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import {
-  CuratorFramework,
-  CuratorFrameworkFactory,
-  CuratorFrameworkState,
-  RetryNTimes,
-  recommended,
-} from 'zookeeper-client-ts';
+import { CuratorFramework, CuratorFrameworkFactory, CuratorFrameworkState, RetryNTimes } from 'zookeeper-client-ts';
 import { lead } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
@@ -14,7 +8,7 @@ it.each([CuratorFramework, CuratorFrameworkFactory])(
   '$name.builder takes options, and later setters win',
   async ({ builder }) => {
     await using server = await TestingServer.start();
-    const options = { ...recommended, namespace: 'early', defaultData: 'data' };
+    const options = { namespace: 'early', defaultData: 'data' };
     await using client = builder(options).connectString(server.connectString).namespace('late').build().start();
     const { signal, id } = await new Promise((resolve) => lead(client, '/leader', resolve));
     expect([client.zookeeper.sessionTimeoutMs, client.namespace, id]).toEqual([

@@ -1,6 +1,6 @@
 /** What a client without a logger prints beside a real server. `simulate/default-output.test.ts` walks the recipes. */
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { CuratorFramework, connect } from 'zookeeper-client-ts';
 import { InterProcessMutex, lockManager } from 'zookeeper-recipes-ts';
 import { TestingClock, TestingServer } from 'zookeeper-server-ts/testing';
 
@@ -42,7 +42,7 @@ it('a client prints nothing if another of its addresses accepts it', async () =>
 it('a client says that the servers have ended its session, and what it held', async () => {
   const lines = noteLines();
   await using server = await TestingServer.start();
-  const client = await connect(server.connectString, recommended);
+  const client = await connect(server.connectString);
   await new InterProcessMutex(client, '/import').acquire();
   const lost = client.waitForState('LOST');
   await server.expireSession(client.sessionId);

@@ -6,7 +6,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { InterProcessReadWriteLock, lockManager } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { TcpProxy } from '../../support/client/tcp-proxy.fixture.ts';
@@ -20,7 +20,7 @@ let path: string;
 
 beforeAll(async () => {
   server = await TestingServer.start();
-  client = await connect(server.connectString, { ...recommended, sessionTimeoutMs: 60_000 });
+  client = await connect(server.connectString, { sessionTimeoutMs: 60_000 });
 });
 beforeEach(() => {
   path = `/locks/${++count}`;

@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { pathToFileURL } from 'node:url';
 import { onTestFinished } from 'vitest';
-import { type ConnectOptions, type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { type ConnectOptions, type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { startProgram } from '../../support/process/program.fixture.ts';
 import { root } from '../../support/process/user.fixture.ts';
 
 /** No session ends by its timeout within a test. */
-const OPTIONS = { ...recommended, sessionTimeoutMs: 600_000 };
+const OPTIONS = { sessionTimeoutMs: 600_000 };
 
 export const HEAD = `
 import fs from 'node:fs';

@@ -20,7 +20,7 @@ versions.forEach(async (_, lane) => {
   for (;;) versions[lane] = (await client.setData('/' + lane, Buffer.alloc(lane * 20_000, 1))).version;
 });`;
 
-const READER = `${connecting('recommended', "embedded('./restored')")}
+const READER = `${connecting('{}', "embedded('./restored')")}
 const found = await Promise.all([${LANES}].map((lane) => client.getData('/' + lane)));
 console.log('found ' + found.map(({ stat }) => stat.version));
 await client.close();`;

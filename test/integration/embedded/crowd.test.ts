@@ -17,7 +17,7 @@ const WAITING = /^.*zookeeper:recipe waiting at \/leader .*\n/m;
 const MEMBER = `
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { closeOnSignals, connect, lead, recommended } from 'curator-ts';
+import { closeOnSignals, connect, lead } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 const [folder, round] = process.argv.slice(2);
@@ -27,7 +27,7 @@ console.log('loaded');
 await go;
 clearInterval(alive);
 
-const client = await connect(embedded(folder), recommended);
+const client = await connect(embedded(folder));
 closeOnSignals(client, { timeoutMs: 8_000 });
 const leader = lead(client, '/leader', () => console.log('leads'), { id: round });
 let ids = [];

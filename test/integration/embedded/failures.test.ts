@@ -22,7 +22,7 @@ const isRoot = process.platform === 'linux' && process.geteuid?.() === 0;
 /** All modules are loaded by then, so the user needs no access to them. */
 const asUser = (id: number) => `process.setgid(${id}); process.setuid(${id});\n`;
 /** Only a rejection at once ends such a program within a test's time. */
-const CONNECT = connecting('{ ...recommended, timeoutMs: 3_600_000 }');
+const CONNECT = connecting('{ timeoutMs: 3_600_000 }');
 const HEARING = "client.on('error', (error) => console.log('heard ' + error.code + ': ' + error.message));\n";
 const WRITES = `${CONNECT} for (let n = 0; n < 50; n++) await client.create('/n' + n); process.exit();`;
 
@@ -82,7 +82,7 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       const built = await startUntil(
         'FolderError',
         `
-      const client = curator.CuratorFramework.builder(recommended).connectString(embedded('./data')).build().start();
+      const client = curator.CuratorFramework.builder().connectString(embedded('./data')).build().start();
       await client.blockUntilConnected();
       console.log('found ' + (await client.getChildren('/')).length);`,
       );

@@ -10,7 +10,7 @@ const IMPORTS = `
 import * as curator from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 import { setTimeout as sleep } from 'node:timers/promises';
-const { closeOnSignals, connect, lockManager, recommended } = curator;
+const { closeOnSignals, connect, lockManager } = curator;
 const refused = (error) => {
   console.log(error.name + ' ' + error.code + ': ' + error.message);
   process.exit(3);
@@ -18,7 +18,7 @@ const refused = (error) => {
 `;
 
 /** Connects as `client`, or prints why not and exits with 3. */
-export const connecting = (options = 'recommended', to = "embedded('./data')"): string =>
+export const connecting = (options = '{}', to = "embedded('./data')"): string =>
   `const client = await connect(${to}, ${options}).catch(refused);\nconsole.log('connected');\n`;
 
 /** Asks for a lock, and keeps it until its signal fires. */

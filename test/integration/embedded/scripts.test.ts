@@ -23,11 +23,11 @@ const LOCKS_MAX = 15;
 const ENDS = { close: 0, exit: 0, kill: 'SIGKILL' } as const;
 
 const OPENING = `
-import { closeOnSignals, connect, lockManager, recommended } from 'curator-ts';
+import { closeOnSignals, connect, lockManager } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 const [word] = process.argv.slice(2);
-const client = await connect(embedded('data'), { ...recommended, sessionTimeoutMs: Number(process.env.SESSION_MS) });
+const client = await connect(embedded('data'), { sessionTimeoutMs: Number(process.env.SESSION_MS) });
 const locks = lockManager(client, '/locks');`;
 
 const PROGRAMS = {

@@ -9,8 +9,8 @@ import { connecting, HOLDING, heldAt, usePlaces, WITHOUT_IMPORT } from './folder
 
 const long = { tags: ['long'] };
 /** No test waits that long, so only the proof of a death can free a lock. */
-const ENDLESS = '{ ...recommended, sessionTimeoutMs: 3_600_000 }';
-const SHORT = '{ ...recommended, sessionTimeoutMs: 6000, connectionTimeoutMs: 6000, timeoutMs: 60_000 }';
+const ENDLESS = '{ sessionTimeoutMs: 3_600_000 }';
+const SHORT = '{ sessionTimeoutMs: 6000, connectionTimeoutMs: 6000, timeoutMs: 60_000 }';
 /** A session of `SHORT` lasts at least this long after its process has stopped. */
 const SHORT_LEAST_MS = 4000;
 

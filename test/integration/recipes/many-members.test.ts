@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { DistributedIdQueue, DistributedQueue, SimpleDistributedQueue, string } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
@@ -134,7 +134,7 @@ const ROWS: Row[] = [
 it.for(ROWS)('many members do not triple the cost of $name', async (row) => {
   const among = async (count: number) => {
     await using server = await TestingServer.start();
-    await using client = await connect(server.connectString, { ...recommended, sessionTimeoutMs: 60_000 });
+    await using client = await connect(server.connectString, { sessionTimeoutMs: 60_000 });
     return await row.measure(client, count);
   };
   // The first run lets V8 compile the code.

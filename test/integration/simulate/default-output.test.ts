@@ -1,7 +1,7 @@
 /** What a program without a logger prints: one line for each cause of a loss, and nothing while all is well. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { type CuratorFramework, closeOnSignals, connect, recommended } from 'zookeeper-client-ts';
+import { type CuratorFramework, closeOnSignals, connect } from 'zookeeper-client-ts';
 import {
   DistributedQueue,
   InterProcessMultiLock,
@@ -64,7 +64,7 @@ async function linesOf(main, strike, options = {}): Promise<string[]> {
   await simulate({ seeds: 1 }, async (world) => {
     const hosts = await world.ensemble(1);
     const holder = world.process('a', async () => {
-      const client = await connect(hosts, { ...recommended, ...options });
+      const client = await connect(hosts, { ...options });
       closeOnSignals(client, { timeoutMs: 4000 });
       await main(client);
     });

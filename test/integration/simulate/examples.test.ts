@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { type CuratorFramework, connect, hasCode, RetryForever, recommended } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, hasCode, RetryForever } from 'zookeeper-client-ts';
 import { JobQueue } from 'zookeeper-recipes-ts';
 import { type SimulatedProcess, type SimulatedWorld, simulate } from 'zookeeper-simulator-ts';
 import { isSearch, runSeeds, seeded, seedRange } from '../../support/simulator/seeds.fixture.ts';
@@ -16,7 +16,7 @@ const SERVERS = Number(process.env.SIM_SERVERS ?? 3);
 const NAMES = ['a', 'b', 'c'];
 const FAULTS_MS = 30_000;
 /** Of the examples. */
-const SESSION_TIMEOUT_MS = recommended.sessionTimeoutMs;
+const SESSION_TIMEOUT_MS = 40_000;
 /** By then every process has started, and has a session again. */
 const RECOVERY_MS = 16_000 + SESSION_TIMEOUT_MS;
 /** By then no client still hangs on a connection that a fault has silenced. */

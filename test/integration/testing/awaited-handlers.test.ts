@@ -2,7 +2,7 @@
 // @module-tag long
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { CuratorFramework, connect, RetryForever, recommended } from 'zookeeper-client-ts';
+import { CuratorFramework, connect, RetryForever } from 'zookeeper-client-ts';
 import {
   DistributedDelayQueue,
   InterProcessMutex,
@@ -28,7 +28,7 @@ async function realWork(): Promise<void> {
 async function setUp(options = {}) {
   const clock = new TestingClock({ now: START });
   const server = await TestingServer.start({ clock });
-  const client = await connect(server.connectString, { ...recommended, ...options, clock });
+  const client = await connect(server.connectString, { ...options, clock });
   onTestFinished(() => client.close().then(() => server.close()));
   const sleep = (ms: number) => new Promise<void>((resolve) => client.clock.after(ms, resolve));
   return { clock, server, client, sleep, hour: () => Math.floor((clock.wallTime() - START) / HOUR) };

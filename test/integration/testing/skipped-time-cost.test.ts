@@ -1,6 +1,6 @@
 // @module-tag measures
 import { expect, it } from 'vitest';
-import { connect, recommended } from 'zookeeper-client-ts';
+import { connect } from 'zookeeper-client-ts';
 import { schedule } from 'zookeeper-recipes-ts';
 import { TestingClock, TestingCluster, TestingServer } from 'zookeeper-server-ts/testing';
 import { DAY, IDLE_RECIPES } from './idle-recipes.fixture.ts';
@@ -21,7 +21,7 @@ it.each([
 ])(`fourteen idle days of three services cost less CPU than ${READS} reads of each, on %s`, async (_name, start) => {
   const clock = new TestingClock({ now: Date.UTC(2031, 0, 1) });
   await using server = await start(clock);
-  const clients = await Promise.all([1, 2, 3].map(() => connect(server.connectString, { ...recommended, clock })));
+  const clients = await Promise.all([1, 2, 3].map(() => connect(server.connectString, { clock })));
   let ticks = 0;
   for (const [index, client] of clients.entries()) {
     for (const recipe of Object.values(IDLE_RECIPES)) await recipe(client, `client-${index}`, []);

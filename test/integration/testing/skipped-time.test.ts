@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { type TestTime, testTimeOf } from 'zookeeper-protocol-ts/internal';
 import { InterProcessMutex, JobQueue, schedule } from 'zookeeper-recipes-ts';
 import { TestingClock, TestingCluster, TestingServer } from 'zookeeper-server-ts/testing';
@@ -38,7 +38,7 @@ describe('fourteen idle days', () => {
   it.each(Object.entries(IDLE_RECIPES))('take few timers with %s', async (_name, start) => {
     const clock = new TestingClock({ now: START });
     await using server = await TestingServer.start({ clock });
-    await using first = await connect(server.connectString, { ...recommended, clock });
+    await using first = await connect(server.connectString, { clock });
     await using second = await connect(server.connectString, { clock });
     const signals: AbortSignal[] = [];
     await start(first, 'first', signals);
@@ -60,7 +60,7 @@ describe('fourteen idle days', () => {
       const server = await TestingServer.start({ clock, tls: true });
       return [server, { tls: server.certificateAuthority.issue({ subject: 'CN=app' }) }];
     },
-    'a cluster': async (clock) => [await TestingCluster.start(3, { clock, observers: 1 }), recommended],
+    'a cluster': async (clock) => [await TestingCluster.start(3, { clock, observers: 1 }), {}],
   };
   it.each(Object.entries(shapes))('run each nightly tick at its time with %s', async (_name, start) => {
     const clock = new TestingClock({ now: START });

@@ -1,6 +1,5 @@
 import { mkdtemp } from 'node:fs/promises';
 import { describe, it } from 'vitest';
-import { recommendedForApache } from 'zookeeper-client-ts';
 import { whyNoApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
 import { java } from '../../support/apache/ensemble-runners.fixture.ts';
 import { checkKillsAndFreezes, FAULTS } from '../../support/crash/faults.fixture.ts';
@@ -15,6 +14,6 @@ describe.skipIf(missing !== undefined)("with a crashFolder on three of Apache's 
 
   it(`${FAULTS} kills and freezes give no two holders, no falling token, no lost job, and no early end of a frozen holder`, async () => {
     await using ensemble = await EnsembleOfProcesses.start({ runners: [java, java, java] });
-    await checkKillsAndFreezes(await mkdtemp(inProject('faults-')), ensemble.connectString, recommendedForApache);
+    await checkKillsAndFreezes(await mkdtemp(inProject('faults-')), ensemble.connectString);
   });
 });

@@ -17,19 +17,12 @@ import { LeaseHolder } from '../../support/recipes/lease-holder.fixture.ts';
 const missing = whyNoApacheZooKeeper();
 if (missing !== undefined) console.warn(`interop/lease-promise is skipped: ${missing}`);
 
-describe.skipIf(missing !== undefined)('a client with the recommended options', () => {
-  it("gives up its lock at each lost connection to Apache's server, and says why once", async () => {
+describe.skipIf(missing !== undefined)('a client with proveLease: false', () => {
+  it("gives up its lock at each lost connection to Apache's server", async () => {
     const server = await startApacheZooKeeper({ tickTimeMs: 2000 });
     onTestFinished(() => server.stop());
     const holder = await LeaseHolder.start(server.port);
     for (let drop = 0; drop < 3; drop++) expect(await holder.keepsLockThroughDrop()).toBe(false);
-    // A new session does not repeat it either.
-    const lost = holder.client.waitForState('LOST');
-    holder.client.zookeeper.abandon();
-    await lost;
-    await holder.client.blockUntilConnected();
-    expect(await holder.keepsLockThroughDrop()).toBe(false);
-    expect(holder.warnings).toEqual([expect.stringContaining("acts as 'standard'")]);
   });
 
   it('has no promise while an Apache server is a member, and has it again afterwards', async () => {
@@ -37,11 +30,10 @@ describe.skipIf(missing !== undefined)('a client with the recommended options', 
     const replaced = ensemble.member(1);
     const holders = await Promise.all(ensemble.others(replaced).map(promisedOn));
     for (const holder of holders) expect(await holder.keepsLockThroughDrop()).toBe(true);
-    expect(holders.flatMap(({ warnings }) => warnings)).toEqual([]);
 
     await ensemble.restart(replaced, java);
     for (const holder of holders) {
-      await expect.poll(() => holder.warnings).toHaveLength(1);
+      await holder.untilUnpromised();
       expect(await holder.keepsLockThroughDrop()).toBe(false);
     }
 
@@ -53,7 +45,6 @@ describe.skipIf(missing !== undefined)('a client with the recommended options', 
     for (const holder of holders) {
       await holder.untilPromised();
       expect(await holder.keepsLockThroughDrop()).toBe(true);
-      expect(holder.warnings).toHaveLength(1);
     }
   });
 
@@ -61,7 +52,7 @@ describe.skipIf(missing !== undefined)('a client with the recommended options', 
     const { holder, held, sessionId } = await holdWhileReplaced('sessionSecretEnabled=false');
     expect([holder.client.sessionId, held.isHeld()]).toEqual([sessionId, true]);
     expect(await holder.keepsLockThroughDrop()).toBe(false);
-    expect([held.signal.aborted, holder.warnings.length]).toEqual([true, 1]);
+    expect(held.signal.aborted).toBe(true);
   });
 
   it("gives up its lock when Apache's member refuses its session's secret password", async () => {

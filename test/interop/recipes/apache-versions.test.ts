@@ -1,6 +1,6 @@
-/** The four uses of the README on each version of Apache ZooKeeper that we name, with the options that we recommend. */
+/** The four uses of the README on each version of Apache ZooKeeper that we name, with no options. */
 import { expect, it, type TestContext } from 'vitest';
-import { connect, recommendedForApache } from 'zookeeper-client-ts';
+import { connect } from 'zookeeper-client-ts';
 import { watch } from 'zookeeper-client-ts/rx';
 import { JobQueue, lead, lockManager } from 'zookeeper-recipes-ts';
 import { type ApacheVersion, javaOf, whyNoVersion } from '../../support/apache/versions.fixture.ts';
@@ -13,7 +13,7 @@ async function startEnsemble(version: ApacheVersion, size: number, test: TestCon
   test.skip(missing !== undefined, missing);
   const ensemble = await EnsembleOfProcesses.start({
     runners: Array.from({ length: size }, () => javaOf(version)),
-    settings: settingsWith('syncLimit=50', `maxSessionTimeout=${recommendedForApache.sessionTimeoutMs}`),
+    settings: settingsWith('syncLimit=50', 'maxSessionTimeout=40000'),
   });
   test.onTestFinished(() => ensemble.stop());
   for (const member of ensemble.members) expect(await member.ask('srvr')).toContain(`Zookeeper version: ${version}.`);
@@ -27,8 +27,8 @@ it.for(['3.5', '3.6', '3.8', '3.9'] as const)(
     const ensemble = await startEnsemble(version === '3.5' ? '3.6' : version, 3, test);
     await using relays = version === '3.5' ? await startOldRelays(ensemble.connectString) : undefined;
     const { connectString } = relays ?? ensemble;
-    await using first = await connect(connectString, recommendedForApache);
-    await using second = await connect(connectString, recommendedForApache);
+    await using first = await connect(connectString);
+    await using second = await connect(connectString);
     const states: string[] = [];
     for (const client of [first, second]) client.on('state', (state) => void states.push(state));
 
@@ -84,7 +84,7 @@ it.for(['3.5', '3.6', '3.8', '3.9'] as const)(
 
 it('on 3.4, a lock is refused with the version that it needs', async (test) => {
   const ensemble = await startEnsemble('3.4', 1, test);
-  await using client = await connect(ensemble.connectString, recommendedForApache);
+  await using client = await connect(ensemble.connectString);
   await expect(lockManager(client, '/locks').request('import', () => undefined)).rejects.toThrow(
     /ZooKeeper 3\.5 or later/,
   );

@@ -10,7 +10,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { whyNoApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
 import { java } from '../../support/apache/ensemble-runners.fixture.ts';
 import type { TcpProxy } from '../../support/client/tcp-proxy.fixture.ts';
@@ -43,7 +43,7 @@ interface Holder {
 let locks = 0;
 
 async function hold(follower: EnsembleMember, rival: CuratorFramework, timeoutMs: number, index: number) {
-  const client = await connect(follower.connectString, { ...recommended, sessionTimeoutMs: timeoutMs, logger });
+  const client = await connect(follower.connectString, { sessionTimeoutMs: timeoutMs, logger });
   onTestFinished(() => client.close());
   expect(client.zookeeper.sessionTimeoutMs).toBe(timeoutMs);
   const { overlapMs } = await contest(`/lock-${++locks}`, { holder: client, rival });

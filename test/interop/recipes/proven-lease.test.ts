@@ -1,8 +1,8 @@
-/** `recommendedForApache`, and the limit of a session's ephemeral znodes, on a real Apache ZooKeeper. */
+/** The proof of the lease, and the limit of a session's ephemeral znodes, on a real Apache ZooKeeper. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { connect, recommendedForApache } from 'zookeeper-client-ts';
+import { connect } from 'zookeeper-client-ts';
 import { InterProcessMutex } from 'zookeeper-recipes-ts';
 import { startApacheZooKeeper, whyNoApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
 import { SILENT_LOGGER as logger } from '../../support/recipes/lease-holder.fixture.ts';
@@ -13,7 +13,7 @@ if (missing !== undefined) console.warn(`skipped: no Apache ZooKeeper here: ${mi
 describe.skipIf(missing !== undefined)('on Apache ZooKeeper', () => {
   it('a lock outlasts a restart, also without a permission on /zookeeper', async () => {
     await using server = await startApacheZooKeeper({ tickTimeMs: 2000 });
-    await using client = await connect(server.connectString, { ...recommendedForApache, logger });
+    await using client = await connect(server.connectString, { logger });
     await client.setACL('/zookeeper', [{ perms: 31, id: { scheme: 'digest', id: 'admin:none' } }]);
     const held = await new InterProcessMutex(client, '/lock').acquire();
     const restartedAt = client.clock.now();
@@ -31,7 +31,6 @@ describe.skipIf(missing !== undefined)('on Apache ZooKeeper', () => {
     async (when, errors) => {
       await using server = await startApacheZooKeeper({ tickTimeMs: 2000, config: { 'audit.enable': 'true' } });
       await using client = await connect(server.connectString, {
-        ...recommendedForApache,
         sessionTimeoutMs: 8000,
         logger,
       });

@@ -1,16 +1,23 @@
 /**
- * Clients compete for one mutex while their servers are cut off. Every clock is off by up to 5 %. Two checkers watch from outside:
+ * Clients compete for one mutex while their servers are cut off. Every clock is off by up to 5 %. Three checkers watch from outside:
  *
  * - L1 when a client is granted the mutex, no other client believes that it holds it;
- * - L2 a read after `sync` shows every write that was acknowledged before the `sync` was sent.
+ * - L2 a read after `sync` shows every write that was acknowledged before the `sync` was sent;
+ * - L3 the holder sends no `sync` to a server that may not bear it.
  *
  * The contenders' ownerships also pass the checks of {@link Harm}.
  */
-import { CuratorFramework, ExponentialBackoffRetry, ZooKeeperError } from 'zookeeper-client-ts';
+import {
+  type ConnectionStateErrorPolicy,
+  CuratorFramework,
+  ExponentialBackoffRetry,
+  ZooKeeperError,
+} from 'zookeeper-client-ts';
 import { InterProcessMutex, type Ownership } from 'zookeeper-recipes-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import type { ServerProgram } from '../../../simulator/src/machine/start-server.ts';
+import { ApacheVersion, VERSIONS } from '../../support/simulator/apache-version.ts';
 import { AnswerTap } from '../../support/simulator/harm/answer-tap.ts';
 import { Harm } from '../../support/simulator/harm/harm.ts';
 import type { Party } from '../../support/simulator/harm/party.ts';
@@ -52,17 +59,19 @@ export interface LeaseRunOptions {
   readonly home?: string;
   /** Three voters, and the observer s4 behind a follower. A cut often hits both of them. */
   readonly hasObserverMaster?: boolean;
-  /** The servers may end a session before its lease, so an abort needs no cause. */
+  /** The clients have `proveLease: false`. The servers may end a session before its lease, so an abort needs no cause. */
   readonly isHarmful?: boolean;
+  /** What the servers report. Default: the seeds take {@link VERSIONS} in turn. */
+  readonly version?: (typeof VERSIONS)[number];
   /** The servers restart with other limits for the timeout, after the holder has connected and before it acquires. */
   readonly changesLimits?: boolean;
 }
 
 export const TWO_HOLDERS = 'L1: two holders';
+export const STALLING_SYNC = 'L3: a sync that may stall its server';
 export const STALE_READ = 'L2: a stale read after sync';
 
 const ignore = () => undefined;
-/** Each client of a mixed ensemble would warn that it gets no promise. */
 const SILENT = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
 export class LeaseRun {
@@ -74,7 +83,12 @@ export class LeaseRun {
   readonly #ensemble: MixedEnsemble;
   readonly #tickMs: number;
   readonly #timeoutMs: number;
-  readonly #policy: 'standard' | 'lease' | 'proven' | 'session';
+  readonly #policy: ConnectionStateErrorPolicy;
+  /** Whether the servers promise no leases, so that the clients prove theirs. */
+  readonly #isProven: boolean;
+  /** What the clients learn of their servers' version, if they ask. */
+  readonly #version: (typeof VERSIONS)[number];
+  #holder: { readonly wire: ApacheVersion; readonly client: CuratorFramework } | undefined;
   readonly #harm: Harm;
   readonly #grants: Ownership[] = [];
   #acknowledgedVersion = 0;
@@ -91,7 +105,9 @@ export class LeaseRun {
     const shortestMs = 2 * this.#tickMs;
     this.#timeoutMs = this.#pick([shortestMs, 10_000, Math.round(this.#between(shortestMs, 10_000))]);
     const drawn = this.#pick(['standard', 'session'] as const);
-    this.#policy = policy ?? drawn;
+    this.#isProven = policy === 'proven' || (options.programOf !== undefined && !options.isHarmful);
+    this.#policy = policy === 'proven' ? this.#pick(['lease', drawn]) : (policy ?? drawn);
+    this.#version = options.version ?? VERSIONS[seed % VERSIONS.length] ?? 'unknown';
     this.#world = new World({ seed, network: { chop: 'whole', delayMs: [0.1, this.#pick([2, 20])] } });
     this.#harm = new Harm(this.#world, (what) => this.#mark(what));
     const size = options.hasObserverMaster
@@ -116,13 +132,14 @@ export class LeaseRun {
     const servers = minority.length > 1 && this.#random.next() < 0.5 ? minority : [home];
     const holder = this.#contend('holder', servers, change?.askedMs);
     if (change !== undefined) await this.#changeLimits(holder, change);
+    else if (this.#isProven && this.#random.next() < 0.5) await this.#readFirst(holder);
     await this.#runUntil(() => this.#grants.length === 1);
     this.#contend('rival', majority);
     this.#writeAndRead(majority, home);
     await this.#runFor(this.#between(1, 4) * this.#tickMs);
     if (cut === undefined) {
       await this.#runFor(3 * this.#timeoutMs);
-      return this.marks;
+      return this.#end();
     }
     this.#cut(cut, minority, majority);
     const limitMs = 2 * (change?.longMs ?? this.#timeoutMs) + 6 * SYNC_LIMIT * this.#tickMs;
@@ -137,6 +154,54 @@ export class LeaseRun {
       await this.#runUntil(() => this.#grants.length === 2, { withinMs: limitMs });
       this.#mark('handed over');
     }
+    return this.#end();
+  }
+
+  /**
+   * A reader asks for the mutex while its follower hears nothing from the leader, and so reports no session. Then the
+   * follower hears again, but is not heard any more. So a write may get its answer just before its session expires.
+   */
+  async runDeafFollower(): Promise<ReadonlyMap<string, number>> {
+    const [world, ensemble] = [this.#world, this.#ensemble];
+    // A follower must not leave its silent leader first.
+    this.#limits = ['syncLimit=40'];
+    this.#start(ensemble.names);
+    await ensemble.settle();
+    const home = this.#pick(ensemble.names.filter((name) => name !== ensemble.leader));
+    const others = ensemble.names.filter((name) => name !== home);
+    await this.#readFirst(this.#contend('holder', [home]));
+    this.#cutOff = [home];
+    this.#mayAcquire = false;
+    // Sometimes the holder is a little ahead of the fault.
+    const askAfterMs = this.#pick([this.#between(-0.5, 0) * this.#tickMs, this.#between(0.3, 0.9) * this.#timeoutMs]);
+    world.at(world.nowMs + this.#tickMs + askAfterMs, () => (this.#mayAcquire = true));
+    await this.#runFor(this.#tickMs);
+    for (const other of others) world.network.block(other, home);
+    await this.#runFor(Math.max(askAfterMs, 0) + this.#between(0.2, 0.5) * this.#tickMs);
+    for (const other of others) {
+      world.network.block(home, other);
+      world.network.unblock(other, home);
+    }
+    await this.#runFor(this.#tickMs / 2);
+    this.#mark(this.#grants.length > 0 ? 'granted in time' : 'not granted');
+    const grants = this.#grants.length;
+    this.#contend('rival', others);
+    await this.#runUntil(() => this.#grants.length > grants, { withinMs: 3 * this.#timeoutMs + 80 * this.#tickMs });
+    this.#mark('handed over');
+    return this.#end();
+  }
+
+  /** The holder owns nothing for longer than its handshake proves anything. */
+  async #readFirst(holder: CuratorFramework): Promise<void> {
+    this.#mayAcquire = false;
+    await this.#runUntil(() => holder.connected);
+    await this.#runFor(this.#between(1, 2) * this.#timeoutMs);
+    this.#mayAcquire = true;
+    this.#mark('was a reader');
+  }
+
+  #end(): ReadonlyMap<string, number> {
+    if (this.#holder?.wire.questions) this.#mark(`version ${this.#version}`);
     return this.marks;
   }
 
@@ -176,6 +241,9 @@ export class LeaseRun {
   }
 
   #checkHarm(): false {
+    // After a lost connection, a recipe may send a single one.
+    const { wire, client } = this.#holder ?? {};
+    if (this.#version !== '3.8.0' && wire?.syncs && client?.stateChanges === 1) this.marks.set(STALLING_SYNC, 1);
     const violation = this.#harm.check();
     if (violation !== undefined) throw new Error(`at ${this.#world.nowMs} ms: ${violation}`);
     return false;
@@ -274,22 +342,25 @@ export class LeaseRun {
     step: (client: CuratorFramework, party: Party) => Promise<void>,
   ): CuratorFramework {
     const process: Process = this.#world.spawn(name, { usesPromises: true, clock: this.#clock() });
-    const tap = new AnswerTap(process.clock, process.network);
+    const wire = new ApacheVersion(process.network, this.#version);
+    const tap = new AnswerTap(process.clock, wire);
     const isPromised = this.#options.programOf === undefined;
     const isCutOff = () => !this.#hasQuorumAt(servers);
-    const party = this.#harm.join({ process, tap, policy: this.#policy, isPromised, isCutOff, drift: 0.05 });
+    const terms = { policy: this.#policy, isProven: this.#isProven, isPromised };
+    const party = this.#harm.join({ process, tap, ...terms, isCutOff, drift: 0.05 });
     const client = CuratorFramework.builder()
       .connectString(servers.map((server) => `${server}:2181`).join())
       .sessionTimeoutMs(timeoutMs)
       .connectionTimeoutMs(timeoutMs)
-      .connectionStateErrorPolicy(this.#policy === 'proven' ? 'lease' : this.#policy)
-      .proveLease(this.#policy === 'proven')
+      .connectionStateErrorPolicy(this.#policy)
+      .proveLease(!this.#options.isHarmful)
       .retryPolicy(new ExponentialBackoffRetry(100, 4))
       .ensembleTracker(false)
       .logger(SILENT)
       .ports({ ...process.clientPorts, transport: tap })
       .build();
     client.on('state', () => this.#mark(client.connected ? 'connected' : 'disconnected'));
+    if (name === 'holder') this.#holder = { wire, client };
     void process.act(async () => {
       client.start();
       for (;;) {

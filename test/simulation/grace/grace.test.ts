@@ -5,8 +5,6 @@ import { likeApache } from '../ensemble/versions.fixture.ts';
 import { WITH_READ_ONLY } from '../modes/modes.fixture.ts';
 import { Stage, TICK_MS, TIMEOUT_MS } from './stage.fixture.ts';
 
-const missedPromises = (warnings: string[]) => warnings.filter((line) => line.includes("acts as 'standard'"));
-
 describe('an ownership', () => {
   it.each([1, 3])('ends a third of the timeout before its lease, when %i servers are out of reach', async (voters) => {
     const stage = await new Stage({ voters }).start();
@@ -21,7 +19,6 @@ describe('an ownership', () => {
     await world.runFor(TIMEOUT_MS);
     expect(leaseLeftMs).toBeGreaterThan(TIMEOUT_MS - 1100);
     expect(end).toEqual({ at: expect.closeTo(leaseEnd - TIMEOUT_MS / 3, -1), reason: 'SUSPENDED' });
-    expect(missedPromises(holder.warnings)).toEqual([]);
   });
 
   it('outlasts a server that is away for longer than a call may take', async () => {
@@ -38,8 +35,8 @@ describe('an ownership', () => {
   });
 
   it.each([
-    { backAfterMs: 6000, reason: undefined },
-    { backAfterMs: 12_000, reason: 'READ_ONLY' },
+    { backAfterMs: 22_000, reason: undefined },
+    { backAfterMs: 28_000, reason: 'READ_ONLY' },
   ])('ends with $reason on a read-only server, if the quorum is back after $backAfterMs ms', async (row) => {
     const stage = await new Stage().start(() => ({ program: WITH_READ_ONLY }));
     const { world, ensemble } = stage;
@@ -91,6 +88,8 @@ describe('a grace ends', () => {
 });
 
 describe('the promise of leases', () => {
+  /** A proof would hide whether there is one. */
+  const UNPROVEN = { proveLease: false };
   const outlastsReset = async (stage: Stage, holder: Awaited<ReturnType<Stage['connect']>>) => {
     const { held } = await holder.lock();
     stage.world.network.resetConnections(holder.name);
@@ -100,20 +99,16 @@ describe('the promise of leases', () => {
     return isHeld;
   };
 
-  it.each(['s1', 's2', 's3'])(
-    'is not made by %s beside an Apache member, and the client says so once',
-    async (home) => {
-      const stage = await new Stage().start((name) => (name === 's1' ? { program: likeApache } : undefined));
-      const holder = await stage.connect([home]);
-      expect([await outlastsReset(stage, holder), await outlastsReset(stage, holder)]).toEqual([false, false]);
-      expect(missedPromises(holder.warnings)).toEqual([expect.stringContaining(`${home}:2181`)]);
-    },
-  );
+  it.each(['s1', 's2', 's3'])('is not made by %s beside an Apache member', async (home) => {
+    const stage = await new Stage().start((name) => (name === 's1' ? { program: likeApache } : undefined));
+    const holder = await stage.connect([home], UNPROVEN);
+    expect([await outlastsReset(stage, holder), await outlastsReset(stage, holder)]).toEqual([false, false]);
+  });
 
   it.each(['s2', 's3'])('of %s ends when an Apache member joins, and returns on the same connection', async (home) => {
     const stage = await new Stage().start();
     const { world, ensemble } = stage;
-    const holder = await stage.connect([home]);
+    const holder = await stage.connect([home], UNPROVEN);
     expect(await outlastsReset(stage, holder)).toBe(true);
     ensemble.start('s1', { program: likeApache });
     await world.runFor(TICK_MS);
@@ -127,18 +122,28 @@ describe('the promise of leases', () => {
     const stage = new Stage();
     for (const name of ['s3', 's2']) stage.ensemble.start(name);
     await stage.ensemble.settle();
-    expect(await outlastsReset(stage, await stage.connect(['s2']))).toBe(false);
+    expect(await outlastsReset(stage, await stage.connect(['s2'], UNPROVEN))).toBe(false);
   });
 
   it('is made without the session secret, too', async () => {
     const stage = await new Stage().start(() => ({ zooCfg: ['sessionSecretEnabled=false'] }));
-    expect(await outlastsReset(stage, await stage.connect())).toBe(true);
+    expect(await outlastsReset(stage, await stage.connect(undefined, UNPROVEN))).toBe(true);
   });
 
   it("gives no grace under the policy 'standard'", async () => {
     const stage = await new Stage().start();
     const holder = await stage.connect(undefined, { connectionStateErrorPolicy: 'standard' });
     expect(await outlastsReset(stage, holder)).toBe(false);
-    expect(missedPromises(holder.warnings)).toEqual([]);
+  });
+
+  it("lets an ownership use its whole lease under the policy 'session'", async () => {
+    const stage = await new Stage().start();
+    const holder = await stage.connect(undefined, { connectionStateErrorPolicy: 'session' });
+    const { end } = await holder.lock();
+    stage.world.network.partition([holder.name], stage.ensemble.names);
+    await stage.world.runFor(0.8 * TIMEOUT_MS);
+    stage.world.network.heal();
+    await stage.world.runFor(TIMEOUT_MS);
+    expect([end, holder.states]).toEqual([{}, ['SUSPENDED', 'RECONNECTED']]);
   });
 });

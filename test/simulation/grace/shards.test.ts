@@ -1,4 +1,4 @@
-/** Shards whose clients have the recommended options. */
+/** Shards whose clients have the policy `lease`. */
 import { expect, it } from 'vitest';
 import { shards } from 'zookeeper-recipes-ts';
 import { keysOf, ShardOwners } from '../../support/recipes/shard-owners.fixture.ts';

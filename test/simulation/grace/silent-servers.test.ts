@@ -4,7 +4,7 @@ import { type Marks, runSeeds, seeded } from '../../support/simulator/seeds.fixt
 import { Stage, TICK_MS, TIMEOUT_MS } from './stage.fixture.ts';
 
 describe('a client with the promise', () => {
-  it.each([TIMEOUT_MS, 40_000])('leaves a frozen follower after 3 s, with a session of %i ms', async (timeoutMs) => {
+  it.each([16_000, TIMEOUT_MS])('leaves a frozen follower after 3 s, with a session of %i ms', async (timeoutMs) => {
     const stage = await new Stage().start();
     const holder = await stage.connect(['s1', 's2'], { sessionTimeoutMs: timeoutMs });
     const { held } = await holder.lock();
@@ -72,7 +72,7 @@ describe('a client with the promise', () => {
 
   it('stays with an overloaded server whose answers are too old to leave time for a move', async () => {
     const stage = await new Stage().start();
-    const holder = await stage.connect(['s1', 's2']);
+    const holder = await stage.connect(['s1', 's2'], { sessionTimeoutMs: 16_000 });
     const { held } = await holder.lock();
     const home = holder.server();
     // The answers come later and later, without a gap. Then there is one.

@@ -1,14 +1,15 @@
 /** Simulated servers with the manual's timing, and clients that hold locks on them. */
-import { type ConnectOptions, connect, recommended } from 'zookeeper-client-ts';
+import { type ConnectOptions, connect } from 'zookeeper-client-ts';
 import { InterProcessMutex } from 'zookeeper-recipes-ts';
 import { parseZooCfg, Server, type ServerOptions } from 'zookeeper-server-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import type { ServerProgram } from '../../../simulator/src/machine/start-server.ts';
+import { ApacheVersion } from '../../support/simulator/apache-version.ts';
 import { World } from '../../support/simulator/world.ts';
 import { type MemberOptions, MixedEnsemble } from '../ensemble/versions.fixture.ts';
 
 export const TICK_MS = 2000;
-export const TIMEOUT_MS = recommended.sessionTimeoutMs;
+export const TIMEOUT_MS = 40_000;
 
 export class Stage {
   readonly world: World;
@@ -28,13 +29,14 @@ export class Stage {
     return this;
   }
 
-  /** A client with the recommended options, and what it has logged and gone through. */
+  /** A client, and what it has logged and gone through. */
   async connect(servers = this.ensemble.names, options: ConnectOptions = {}) {
     const { world } = this;
     const process = world.spawn(`c${++this.#clients}`, { usesPromises: true });
     const warnings: string[] = [];
     const logger = { debug() {}, info() {}, warn: (line: string) => void warnings.push(line), error() {} };
-    const all = { ...recommended, ensembleTracker: false, logger, ports: process.clientPorts, ...options };
+    const wire = new ApacheVersion(process.network, '3.8.0');
+    const all = { ensembleTracker: false, logger, ports: { ...process.clientPorts, transport: wire }, ...options };
     const run = <T>(work: () => Promise<T>) => world.perform(process, work);
     const client = await run(() => connect(servers.map((name) => `${name}:2181`).join(), all));
     const states: string[] = [];
@@ -48,7 +50,7 @@ export class Stage {
       return { held, end };
     };
     const server = () => client.zookeeper.server?.split(':')[0] ?? '';
-    return { name: process.name, process, client, warnings, states, run, lock, server };
+    return { name: process.name, process, client, wire, warnings, states, run, lock, server };
   }
 
   freeze(name: string): void {

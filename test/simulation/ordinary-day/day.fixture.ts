@@ -1,10 +1,11 @@
 /**
- * Servers with the manual's timing, and three instances of a service with `recommended`. No event of an ordinary day
+ * Servers with the manual's timing, and three instances of a service without options. No event of an ordinary day
  * counts as a hindrance, so {@link Harm} accepts no abort, no repeat, and no wait beyond its bound.
  */
-import { type CuratorFramework, connect, recommended, recommendedForApache } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { type Range, SeededRandom } from '../../../simulator/src/machine/random.ts';
+import { ApacheVersion, VERSIONS } from '../../support/simulator/apache-version.ts';
 import { AnswerTap } from '../../support/simulator/harm/answer-tap.ts';
 import { Harm } from '../../support/simulator/harm/harm.ts';
 import type { Party } from '../../support/simulator/harm/party.ts';
@@ -108,23 +109,18 @@ export class Day {
     const process = this.world.spawn(name, { usesPromises: true });
     const { clock, network, clientPorts } = process;
     const proxy = new OneSidedProxy(clock, network);
-    const tap = new AnswerTap(clock, proxy);
+    const tap = new AnswerTap(clock, this.#isProven ? new ApacheVersion(proxy, this.pick(VERSIONS)) : proxy);
     const hosts = this.ensemble.names.map((server) => `${server}:2181`).join();
     const ignore = () => undefined;
-    const warn = (line: string) => line.includes("acts as 'standard'") && this.violation(`${name} warns: ${line}`);
-    const logger = { debug: ignore, info: ignore, warn, error: ignore };
-    const options = {
-      ...(this.#isProven ? recommendedForApache : recommended),
-      logger,
-      ports: { ...clientPorts, transport: tap },
-    };
+    const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+    const options = { logger, ports: { ...clientPorts, transport: tap } };
     const client = await this.world.perform(process, () => connect(hosts, options));
     client.on('error', (error) => this.violation(`${name} reports ${error}`));
     client.on('state', (state) => {
       this.mark(state);
       if (state === 'LOST') this.violation(`R-CONN: ${name} has lost its session`);
     });
-    const party = this.harm.join({ process, tap, policy: this.#isProven ? 'proven' : 'lease' });
+    const party = this.harm.join({ process, tap, policy: 'lease', isProven: this.#isProven });
     const pause = (ms: Range) => new Promise<void>((resolve) => clock.after(this.between(ms), resolve));
     return { name, process, client, party, proxy, pause };
   }

@@ -4,7 +4,7 @@ import type { Day } from './day.fixture.ts';
 export interface DayEvent {
   readonly name: string;
   readonly pauseMsMax: number;
-  /** On servers without leases, with `recommendedForApache`. Default: the same. */
+  /** On servers without leases. Default: the same. */
   readonly provenPauseMsMax?: number;
   /** Default: three. */
   readonly servers?: number;

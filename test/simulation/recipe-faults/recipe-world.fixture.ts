@@ -12,12 +12,13 @@
  * And in the end, when the faults are over: everybody still alive gets done, and is connected.
  */
 
-import { CuratorFramework, ExponentialBackoffRetry } from 'zookeeper-client-ts';
+import { type ConnectionStateErrorPolicy, CuratorFramework, ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import type { SessionId, Zxid } from 'zookeeper-protocol-ts';
 import type { Server } from 'zookeeper-server-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { Draws, type Range, SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { ConnectionOrder } from '../../support/client/connection-order.fixture.ts';
+import { ApacheVersion, VERSIONS } from '../../support/simulator/apache-version.ts';
 import { AnswerTap } from '../../support/simulator/harm/answer-tap.ts';
 import { Harm, type Wait } from '../../support/simulator/harm/harm.ts';
 import type { Party } from '../../support/simulator/harm/party.ts';
@@ -101,10 +102,15 @@ interface Faults {
   readonly deaths: boolean;
 }
 
+/** The seeds with a proven lease take these in turn. */
+const PROVEN_POLICIES = ['lease', 'standard', 'lease', 'session'] as const;
+
 interface ActorOptions {
   readonly faults: MessageFault[];
   readonly sessionTimeoutMs: number;
-  readonly policy: 'standard' | 'lease' | 'proven';
+  readonly policy: ConnectionStateErrorPolicy;
+  /** Only if the servers keep no leases. */
+  readonly apacheVersion: string | undefined;
   readonly servers: readonly string[];
   readonly isOld: boolean;
   readonly hasProcessName: boolean;
@@ -129,24 +135,30 @@ export class Actor {
   readonly #attemptMs: number;
 
   constructor(world: World, harm: Harm, name: string, options: ActorOptions) {
-    const { faults, sessionTimeoutMs, policy, servers, isOld, hasProcessName, isCutOff } = options;
+    const { faults, sessionTimeoutMs, policy, apacheVersion, servers, isOld, hasProcessName, isCutOff } = options;
     this.name = name;
     this.#faults = faults;
     this.process = world.spawn(name, { usesPromises: true });
     this.#random = new SeededRandom(world.seed, `${name}/program`);
     const { clock, transport, random } = this.process.clientPorts;
     this.wire = new FaultyTransport({ clock, transport, faults, slowMs: SLOW_MS, lateMs: LATE_MS });
-    const tap = new AnswerTap(clock, this.wire);
+    const isProven = apacheVersion !== undefined;
+    const tap = new AnswerTap(clock, isProven ? new ApacheVersion(this.wire, apacheVersion) : this.wire);
     const strikes = new WireStrikes(clock, this.wire, tap, (ms) => this.party.hinder(ms));
     this.#strikes = strikes;
     this.#attemptMs = sessionTimeoutMs / servers.length;
-    this.party = harm.join({ process: this.process, tap, policy, isCutOff: () => strikes.look() || isCutOff() });
+    this.party = harm.join({
+      process: this.process,
+      tap,
+      policy,
+      isProven,
+      isCutOff: () => strikes.look() || isCutOff(),
+    });
     this.client = CuratorFramework.builder()
       .connectString(servers.map((server) => `${server}:2181`).join())
       .sessionTimeoutMs(sessionTimeoutMs)
       .connectionTimeoutMs(sessionTimeoutMs)
-      .connectionStateErrorPolicy(policy === 'proven' ? 'lease' : policy)
-      .proveLease(policy === 'proven')
+      .connectionStateErrorPolicy(policy)
       .retryPolicy(new ExponentialBackoffRetry(100, 4))
       .ensembleTracker(false)
       .zookeeperCompatibility(isOld ? 'ZOOKEEPER_3_5' : 'LATEST')
@@ -258,7 +270,9 @@ export class RecipeWorld {
       return new Actor(this.world, this.harm, name, {
         faults: this.#messageFaults(index),
         sessionTimeoutMs: this.#sessionTimeoutMs,
-        policy: policy ?? 'standard',
+        policy:
+          policy === 'proven' ? (PROVEN_POLICIES[seed % PROVEN_POLICIES.length] ?? 'lease') : (policy ?? 'standard'),
+        apacheVersion: policy === 'proven' ? VERSIONS[(seed + index) % VERSIONS.length] : undefined,
         servers: this.#servers.names,
         isOld: hasOldClients && index % 2 === 0,
         hasProcessName: options.hasProcessNames ?? false,

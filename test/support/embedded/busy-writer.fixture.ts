@@ -34,10 +34,10 @@ console.log('verdict ' + JSON.stringify({ errors, doubled: counter.stat.version 
 /** A program that hosts `./data` until {@link BusyWriter.askForEnd}. That needs no signal, so it works on Windows. */
 export const hostThat = (ends: string, begins = ''): string => `
 import { existsSync, rmSync } from 'node:fs';
-import { closeOnSignals, connect, recommended } from 'curator-ts';
+import { closeOnSignals, connect } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
-const client = await connect(embedded('./data'), recommended);
+const client = await connect(embedded('./data'));
 ${begins};
 console.log('connected');
 while (!existsSync('end')) await new Promise((resolve) => setTimeout(resolve, 5));

@@ -4,15 +4,15 @@
 export const SERVICE: string = `
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CuratorFramework, closeOnSignals, JobQueue, lead, lockManager, recommended, schedule } from 'curator-ts';
+import { CuratorFramework, closeOnSignals, JobQueue, lead, lockManager, schedule } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 
 const now = () => Number(process.hrtime.bigint()) / 1e6;
 const note = (what, more, at = now()) =>
   appendFileSync(process.env.JOURNAL, JSON.stringify({ at, pid: process.pid, what, ...more }) + '\\n');
 
-const sessionTimeoutMs = Number(process.env.SESSION_MS ?? recommended.sessionTimeoutMs);
-const client = CuratorFramework.builder({ ...recommended, ...JSON.parse(process.env.OPTIONS ?? '{}'), sessionTimeoutMs })
+const sessionTimeoutMs = Number(process.env.SESSION_MS) || undefined;
+const client = CuratorFramework.builder({ ...JSON.parse(process.env.OPTIONS ?? '{}'), sessionTimeoutMs })
   .connectString(process.env.FOLDER ? embedded(process.env.FOLDER) : process.env.CONNECT)
   .build()
   .start();

@@ -1,7 +1,7 @@
-/** A client with the recommended options, whose connection a test can drop. */
+/** A client that relies on the servers' promise alone, and whose connection a test can drop. */
 import { once } from 'node:events';
 import { expect, onTestFinished } from 'vitest';
-import { type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { InterProcessMutex, type Ownership } from 'zookeeper-recipes-ts';
 import { TcpProxy } from '../client/tcp-proxy.fixture.ts';
 
@@ -9,31 +9,31 @@ export const SILENT_LOGGER = { debug() {}, info() {}, warn() {}, error() {} };
 
 export class LeaseHolder {
   readonly client: CuratorFramework;
-  /** What the client has said about a missing promise of leases. */
-  readonly warnings: readonly string[];
   readonly #proxy: TcpProxy;
   #lockCount = 0;
 
-  private constructor(client: CuratorFramework, proxy: TcpProxy, warnings: readonly string[]) {
+  private constructor(client: CuratorFramework, proxy: TcpProxy) {
     this.client = client;
     this.#proxy = proxy;
-    this.warnings = warnings;
   }
 
   /** Connects to this port of the loopback, until the test ends. */
-  static async start(port: number, sessionTimeoutMs = recommended.sessionTimeoutMs): Promise<LeaseHolder> {
+  static async start(port: number, sessionTimeoutMs = 40_000): Promise<LeaseHolder> {
     const proxy = await TcpProxy.start(port);
     onTestFinished(() => proxy.close());
-    const warnings: string[] = [];
-    const logger = { ...SILENT_LOGGER, warn: (line: string) => void (line.includes("'lease'") && warnings.push(line)) };
-    const client = await connect(proxy.connectString, { ...recommended, sessionTimeoutMs, logger });
+    const client = await connect(proxy.connectString, { sessionTimeoutMs, proveLease: false, logger: SILENT_LOGGER });
     onTestFinished(() => client.close());
-    return new LeaseHolder(client, proxy, warnings);
+    return new LeaseHolder(client, proxy);
   }
 
   /** Waits until the server has promised leases. */
   async untilPromised(): Promise<void> {
     await expect.poll(() => this.client.graceEnd).toBeGreaterThan(this.client.clock.now());
+  }
+
+  /** Waits until the server has said that it promises none. */
+  async untilUnpromised(): Promise<void> {
+    await expect.poll(() => this.client.graceEnd).toBe(Number.NEGATIVE_INFINITY);
   }
 
   /** Takes a lock that nobody else wants. */

@@ -1,7 +1,7 @@
 /**
  * Runs the seeds of a profile whose programs own something. Each seed runs with the profile's own error policy, and
  * every third runs again with `lease`. With SIM_POLICY=lease, each seed runs with that policy alone. With
- * SIM_POLICY=proven, the clients have `proveLease` too, and the servers keep no leases.
+ * SIM_POLICY=proven, the servers keep no leases, so the clients prove theirs.
  */
 import { type Marks, type Profile, runSeeds } from './seeds.fixture.ts';
 import { dropLeases } from './without-leases.ts';
@@ -16,7 +16,7 @@ export const isLeaseForced = SIM_POLICY !== undefined;
 /** One run of a profile. */
 export interface Life {
   readonly seed: number;
-  /** Default: the profile's own. `proven` is `lease` with `proveLease`. */
+  /** Default: the profile's own. With `proven`, the servers keep no leases, and the profile chooses the policy. */
   readonly policy?: 'lease' | 'proven' | undefined;
 }
 

@@ -106,8 +106,6 @@ export type Command =
       readonly kind: 'program';
       /** The session timeout without `-timeout`, ms. */
       readonly timeoutMs: number;
-      /** Another default, for these arguments. */
-      readonly timeoutMsFor?: (words: readonly string[]) => number | undefined;
       /** Gets its words as they were typed, and resolves to the exit code. */
       readonly run: (words: readonly string[], access: ProgramAccess) => Promise<number>;
     });

@@ -49,6 +49,8 @@ export interface InFlight {
   readonly request: SessionRequest;
   /** When the request was sent. The server cannot have received it earlier. */
   readonly sentAt: number;
+  /** `LeaseProof.reportedAt` at that moment. */
+  readonly reportedAt: number;
   /** What it counts for in the limit for sent requests. */
   readonly bytes: number;
 }

@@ -36,12 +36,11 @@ zookeeper.ssl.trustStore.location=${toPropertyValue(pathOf('ca.pem'))}
 const PACKAGE = "'curator-ts'";
 
 const program = (name: string): string => `import { readFileSync } from 'node:fs';
-import { closeOnSignals, connect, lead, recommended } from ${PACKAGE};
+import { closeOnSignals, connect, lead } from ${PACKAGE};
 
 const read = (name) => readFileSync(new URL(name, import.meta.url), 'utf8');
 
 const client = await connect(read('connect-string').trim(), {
-  ...recommended,
   // Each connection reads the files again, so it finds a renewed certificate.
   tls: () => ({ ca: read('ca.pem'), cert: read('client.pem'), key: read('client.pem') }),
 });

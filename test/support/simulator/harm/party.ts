@@ -9,7 +9,9 @@ import type { AnswerTap } from './answer-tap.ts';
 export interface PartyOptions {
   readonly process: Process;
   readonly tap: AnswerTap;
-  readonly policy: ConnectionStateErrorPolicy | 'proven';
+  readonly policy: ConnectionStateErrorPolicy;
+  /** Whether it proves its lease, because its servers keep none. False by default. */
+  readonly isProven?: boolean;
   /** Whether all members of its ensemble keep leases. True by default. */
   readonly isPromised?: boolean;
   /** Whether a fault keeps it from every server with a quorum at this moment. Its own freezes count without this. */
@@ -19,7 +21,7 @@ export interface PartyOptions {
 }
 
 /** The part of the session timeout for which an ownership outlasts a lost connection. */
-const GRACE_SHARES = { standard: 0, lease: 2 / 3, proven: 2 / 3, session: 1 } as const;
+const GRACE_SHARES = { standard: 0, lease: 2 / 3, session: 1 } as const;
 /** A proven lease may be a quarter of the timeout old without any fault, and needs three more answers to move on. */
 const PROOF_HINDRANCE_SHARE = 1 / 4;
 /** The client rounds its timeouts to milliseconds. */
@@ -40,12 +42,14 @@ export class Party {
   #causeAt = Number.NEGATIVE_INFINITY;
   #diedAt: number | undefined;
 
-  constructor({ process, tap, policy, isPromised = true, isCutOff = () => false, drift = 0 }: PartyOptions) {
+  constructor(options: PartyOptions) {
+    const { process, tap, policy, isProven = false, isPromised = true, isCutOff = () => false, drift = 0 } = options;
     this.process = process;
     this.#tap = tap;
-    this.#graceShare = policy === 'lease' && !isPromised ? 0 : GRACE_SHARES[policy];
+    const ofPolicy = policy === 'lease' && !isPromised && !isProven ? 0 : GRACE_SHARES[policy];
+    this.#graceShare = Math.min(ofPolicy, isProven ? GRACE_SHARES.lease : 1);
     this.#isCutOff = isCutOff;
-    this.#isProven = policy === 'proven';
+    this.#isProven = isProven;
     this.#drift = drift;
   }
 
