@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|failover|starts|client|recipes|mutex|locks|embedded|rates|growth|waiters|workers|jobs|leaks|simulate|chart …]`.
+ * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|failover|starts|client|recipes|mutex|locks|embedded|proof|rates|growth|waiters|workers|jobs|leaks|simulate|chart …]`.
  * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
  * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
  * be shared.
@@ -18,6 +18,7 @@ import { jobs } from './jobs.ts';
 import { leaks } from './leaks.ts';
 import { locks } from './locks.ts';
 import { TIME_SCALE } from './machine.ts';
+import { proof } from './proof.ts';
 import { rates } from './rates.ts';
 import { recipes } from './recipes.ts';
 import { mutex } from './recipes-mutex.ts';
@@ -56,6 +57,7 @@ const measurements: Record<string, () => Promise<void>> = {
   mutex: () => mutex(ROUNDS),
   locks: () => locks(ROUNDS),
   embedded: () => embedded(ROUNDS),
+  proof,
   rates: () => rates(ROUNDS),
   day: () => day(given.slice(asked.length)),
   chart,

@@ -1,5 +1,5 @@
 /**
- * An ensemble that is measured: servers of one implementation on the loopback, each in a process and a folder of
+ * An ensemble that is measured: servers on the loopback, each in a process and a folder of
  * its own.
  */
 import type { ChildProcess } from 'node:child_process';
@@ -9,6 +9,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
+import { CutLinks } from './cut-links.ts';
 import type { LoadTarget } from './load-program.ts';
 import { ask, launch, type Make, usageOf } from './servers.ts';
 
@@ -83,27 +84,42 @@ export class Member {
 }
 
 export class MeasuredEnsemble implements AsyncDisposable {
+  /** Of its first member. */
   readonly make: Make;
   readonly #folder: string;
   readonly #members: readonly Member[];
+  /** Only if it was started with `canBeCut`. */
+  readonly links: CutLinks | undefined;
 
-  private constructor(make: Make, folder: string, members: readonly Member[]) {
+  private constructor(make: Make, folder: string, members: readonly Member[], links: CutLinks | undefined) {
     this.make = make;
+    this.links = links;
     this.#folder = folder;
     this.#members = members;
   }
 
-  /** @returns when all of them serve */
-  static async start(make: Make, { tickTimeMs = 2000, size = 3, diskCanHang = false } = {}): Promise<MeasuredEnsemble> {
+  /**
+   * @param makes of all members, or of each
+   * @returns when all of them serve
+   */
+  static async start(
+    makes: Make | readonly [Make, ...Make[]],
+    { tickTimeMs = 2000, size = 3, diskCanHang = false, canBeCut = false } = {},
+  ): Promise<MeasuredEnsemble> {
+    const makeOf = (index: number): Make => (typeof makes === 'string' ? makes : (makes[index] ?? makes[0]));
     const ids = Array.from({ length: size }, (_, i) => i + 1);
     const folder = await mkdtemp(join(tmpdir(), 'bench-ensemble-'));
-    const ports = await freePorts(ids.length * 3);
-    const lines = ids.map((id, i) => `server.${id}=127.0.0.1:${ports[3 * i + 1]}:${ports[3 * i + 2]}`);
-    const members = ids.map((id, i) => new Member(make, id, ports[3 * i] ?? 0, join(folder, `zoo-${id}.cfg`)));
+    const ports = await freePorts(3 * size + (canBeCut ? 2 * size * (size - 1) : 0));
+    const own = ids.map((_, i) => ({ quorum: ports[3 * i + 1] ?? 0, election: ports[3 * i + 2] ?? 0 }));
+    const links = canBeCut ? new CutLinks(own, ports.slice(3 * size)) : undefined;
+    await links?.listen();
+    const members = ids.map((id, i) => new Member(makeOf(i), id, ports[3 * i] ?? 0, join(folder, `zoo-${id}.cfg`)));
     for (const { id, clientPort } of members) {
       const dataDir = join(folder, String(id));
       await mkdir(dataDir);
       await writeFile(join(dataDir, 'myid'), String(id));
+      const peers = links?.seenBy(id - 1) ?? own;
+      const lines = peers.map(({ quorum, election }, i) => `server.${i + 1}=127.0.0.1:${quorum}:${election}`);
       const settings = [
         ...[`tickTime=${tickTimeMs}`, 'initLimit=10', 'syncLimit=5', `dataDir=${toPropertyValue(dataDir)}`],
         ...[`clientPort=${clientPort}`, 'clientPortAddress=127.0.0.1', 'maxClientCnxns=0'],
@@ -111,7 +127,7 @@ export class MeasuredEnsemble implements AsyncDisposable {
       ];
       await writeFile(join(folder, `zoo-${id}.cfg`), `${[...settings, ...lines].join('\n')}\n`);
     }
-    const ensemble = new MeasuredEnsemble(make, folder, members);
+    const ensemble = new MeasuredEnsemble(makeOf(0), folder, members, links);
     for (const member of members) member.start({ diskCanHang });
     try {
       await ensemble.untilServing();
@@ -170,6 +186,7 @@ export class MeasuredEnsemble implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#members.map((member) => member.kill()));
+    this.links?.close();
     await rm(this.#folder, { recursive: true, force: true });
   }
 

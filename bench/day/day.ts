@@ -3,7 +3,7 @@
  * run `service.ts`, on our servers or on Redis. Each event of `events.ts` gets new servers and instances, so that it
  * inherits no harm from the one before. In the events of `stops.ts` and `kills.ts`, the instances stop and the
  * servers stay. `--overload` measures slow servers instead: see `overload.ts`. `--apache` replaces our servers
- * with Apache's.
+ * with Apache's, and `--mixed` some of them.
  *
  * The exit code is 1 if our system misses a goal.
  */
@@ -14,6 +14,7 @@ import { apacheVersion } from './apache.ts';
 import { cleanUpAtExit } from './clean-up.ts';
 import { EVENTS, type EventName } from './events.ts';
 import { isKill, measureKills } from './kills.ts';
+import { makesOf } from './lineup.ts';
 import { type Options, readOptions, USAGE } from './options.ts';
 import { overload } from './overload.ts';
 import { isStop, measureStops } from './stops.ts';
@@ -33,8 +34,7 @@ export async function day(args: string[]): Promise<void> {
   if (options.help) return console.log(USAGE);
   cleanUpAtExit();
   try {
-    if (options.make === 'Apache ZooKeeper')
-      console.log(`Our client runs on Apache ZooKeeper ${await apacheVersion()}.`);
+    if (options.lineup !== 'ours') console.log(`Our client runs on Apache ZooKeeper ${await apacheVersion()}.`);
   } catch (error) {
     console.error(error instanceof Error ? error.message : error);
     process.exitCode = 2;
@@ -57,14 +57,15 @@ async function ordinaryDay(options: Options): Promise<void> {
 
 async function measureOutages(names: EventName[], systems: SystemName[], options: Options): Promise<void> {
   const results = names.flatMap((name) =>
-    systems.map((system): Result => ({ name, event: EVENTS[name], system, make: options.make, trials: [] })),
+    systems.map((system): Result => ({ name, event: EVENTS[name], system, lineup: options.lineup, trials: [] })),
   );
   for (let run = 1; run <= options.runs; run++) {
     for (const { name, event, system, trials } of results) {
       if (system === 'redis' && event.redis.kind === 'none') continue;
-      if (event.hangsDisk && options.make !== 'ours') continue;
+      if (event.hangsDisk && options.lineup !== 'ours') continue;
+      if (event.target === 'standalone' && options.lineup === 'mixed') continue;
       console.error(`run ${run} of ${options.runs}: ${name}, ${system}`);
-      const trial = await runTrial(event, system, options);
+      const trial = await runTrial(event, system, { ...options, makes: makesOf(options.lineup, run) });
       if (options.verbose) for (const line of trial.story) console.error(`  ${line}`);
       trials.push(trial);
     }

@@ -1,4 +1,4 @@
-/** What happens on an ordinary day, and what it may cost. No event may cost a leadership, a lock or a job. */
+/** What happens on an ordinary day, and what it may cost. Only an instance without a working server may lose anything. */
 import assert from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../measured-ensemble.ts';
@@ -6,7 +6,7 @@ import type { Remark } from './system.ts';
 import { POLL_MS } from './until.ts';
 
 export type Server = Pick<Member, 'host' | 'start' | 'untilServing' | 'kill' | 'freeze' | 'thaw'> &
-  Partial<Pick<Member, 'switchDisk'>>;
+  Partial<Pick<Member, 'switchDisk' | 'mode'>>;
 
 /** What an event acts on. */
 export interface Scene {
@@ -17,6 +17,8 @@ export interface Scene {
   readonly leaseMs: number;
   /** Of the instance that leads the service. */
   dropConnections(): Promise<void>;
+  /** Cuts the target off from the other servers, and returns what heals that. Only for an event with `cuts`. */
+  cutOff(): () => void;
   readonly remark: Remark;
 }
 
@@ -27,12 +29,16 @@ export interface DayEvent {
   /** The role of the target among our servers. An ensemble has three servers, and each has one instance. */
   readonly target: 'leader' | 'follower' | 'standalone';
   readonly act: Act;
-  /** The goal for the longest pause of calls and watches. */
-  readonly pauseMsMax: number;
+  /** The goal for the longest pause of calls and watches, if there is one. */
+  readonly pauseMsMax?: number;
   /** Whether to measure how soon the target follows a new leader, from the end of `act`. */
   readonly measuresRejoin?: true;
   /** Only our servers can be started so. */
   readonly hangsDisk?: true;
+  /** Whether the servers talk through relays, which `act` cuts. */
+  readonly cuts?: true;
+  /** The instance that leads reaches only the target. So it loses all that it holds, and must stop before another begins. */
+  readonly strandsHolder?: true;
   /** Redis runs as one server, without replicas. */
   readonly redis:
     | { readonly kind: 'same'; readonly act: Act }
@@ -71,6 +77,17 @@ const freeze: Act = async ({ target, leaseMs, remark }) => {
   remark(`${target.host} is thawed`);
 };
 
+/** Its clients still reach it. The election may take a quarter of the timeout, before the sessions' time starts again. */
+const cut: Act = async ({ target, leaseMs, cutOff, remark }) => {
+  const heal = cutOff();
+  await sleep(1.5 * leaseMs);
+  assert((await target.mode?.()) === undefined, `${target.host} still serves, so it was not cut off`);
+  heal();
+  remark(`${target.host} reaches the others again`);
+};
+
+const NO_CUT = { kind: 'none', note: 'no counterpart, because it has one server' } as const;
+
 const hangDisk: Act = async ({ target, leaseMs, remark }) => {
   assert(target.switchDisk !== undefined);
   target.switchDisk();
@@ -88,6 +105,9 @@ export const EVENT_NAMES = [
   'freeze-follower',
   'freeze-leader',
   'hung-disk',
+  'cut-follower',
+  'cut-leader',
+  'cut-holder',
 ] as const;
 export type EventName = (typeof EVENT_NAMES)[number];
 
@@ -158,5 +178,29 @@ export const EVENTS: Record<EventName, DayEvent> = {
     pauseMsMax: 1_000,
     measuresRejoin: true,
     redis: { kind: 'none', note: 'no counterpart, because it has no second disk' },
+  },
+  'cut-follower': {
+    title: 'follower cut off',
+    target: 'follower',
+    act: cut,
+    cuts: true,
+    pauseMsMax: 6_000,
+    redis: NO_CUT,
+  },
+  'cut-leader': {
+    title: 'leader server cut off',
+    target: 'leader',
+    act: cut,
+    cuts: true,
+    pauseMsMax: 6_000,
+    redis: NO_CUT,
+  },
+  'cut-holder': {
+    title: 'an instance and its only server cut off',
+    target: 'follower',
+    act: cut,
+    cuts: true,
+    strandsHolder: true,
+    redis: NO_CUT,
   },
 };

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { sharedNow } from '../jobs-systems.ts';
 import { newJournal } from './journal.ts';
 import { onRedis } from './on-redis.ts';
-import { CLIENT_OPTIONS, onZooKeeper } from './on-zookeeper.ts';
+import { onZooKeeper } from './on-zookeeper.ts';
 import { serve } from './remote.ts';
 import { Service } from './service.ts';
 import type { Placement, Remark, SystemName } from './system.ts';
@@ -27,9 +27,7 @@ const started = (): Service => service ?? assert.fail('the service has not start
 const instance = {
   /** @returns the system's `leaseMs` */
   async start(name: SystemName, index: number, placement: Placement): Promise<number> {
-    const system = await (name === 'redis'
-      ? onRedis(placement, remark)
-      : onZooKeeper(placement, CLIENT_OPTIONS[name], remark));
+    const system = await (name === 'redis' ? onRedis(placement, remark) : onZooKeeper(placement, remark));
     service = new Service(system, index, journal);
     await service.start();
     return system.leaseMs;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sharedNow } from '../jobs-systems.ts';
 import { median, printTable } from '../rates.ts';
-import type { Make } from '../servers.ts';
+import { type Lineup, makesOf } from './lineup.ts';
 import { INSTANCES } from './service.ts';
 import { Instance, PATIENCE_MS, withServers } from './stop-trial.ts';
 import type { SystemName } from './system.ts';
@@ -48,7 +48,7 @@ const KILLS: Record<KillName, { title: string; instances: number; goal: string; 
 export async function measureKills(
   names: readonly KillName[],
   systems: readonly SystemName[],
-  { runs, kills, make }: { readonly runs: number; readonly kills: number; readonly make: Make },
+  { runs, kills, lineup }: { readonly runs: number; readonly kills: number; readonly lineup: Lineup },
 ): Promise<void> {
   const results = names.flatMap((name) =>
     systems.flatMap((system) =>
@@ -61,7 +61,9 @@ export async function measureKills(
     for (const result of results) {
       console.error(`run ${run} of ${runs}: ${result.name}, ${titleOf(result)}`);
       // Without the option, each kill takes a whole timeout.
-      await withServers(result.system, make, (hosts) => killLeaders(result, hosts, result.hasFolder ? kills : 1));
+      await withServers(result.system, makesOf(lineup, run), (hosts) =>
+        killLeaders(result, hosts, result.hasFolder ? kills : 1),
+      );
     }
   }
   console.log('\nThe time from the kill to the next leader, in seconds.\n');

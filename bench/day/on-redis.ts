@@ -1,13 +1,12 @@
 /**
  * The service on Redis: redlock for locks and for the leader, BullMQ for jobs and the schedule, and a subscription for
- * the watch. A lock lasts as long as the session of `recommended`. BullMQ and ioredis keep their defaults.
+ * the watch. A lock lasts as long as our session. BullMQ and ioredis keep their defaults.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { recommended } from 'zookeeper-client-ts';
 import { peer } from '../peer.ts';
 import type { Placement, Remark, System, Work } from './system.ts';
 
-export const LOCK_MS = recommended.sessionTimeoutMs;
+export const LOCK_MS = 40_000;
 export const LOCK_SETTINGS = {
   retryCount: -1,
   retryDelay: 50,

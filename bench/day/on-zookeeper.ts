@@ -1,26 +1,12 @@
 /** The service's recipes on our client, as the guides use them. */
-import {
-  type CuratorFramework,
-  connect,
-  type FrameworkOptions,
-  type Logger,
-  recommended,
-  recommendedForApache,
-} from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, type FrameworkOptions, type Logger } from 'zookeeper-client-ts';
 import { JobQueue, LeaderLatch, lockManager, schedule } from 'zookeeper-recipes-ts';
-import type { Placement, Remark, System, SystemName } from './system.ts';
-
-/** What each system passes to `connect`. */
-export const CLIENT_OPTIONS: Record<Exclude<SystemName, 'redis'>, FrameworkOptions> = {
-  recommended,
-  recommendedForApache,
-  defaults: {},
-};
+import type { Placement, Remark, System } from './system.ts';
 
 const VALUE = '/value';
 
-export async function onZooKeeper(placement: Placement, options: FrameworkOptions, remark: Remark): Promise<System> {
-  const client = await connectAt(placement, { ...options, logger: toLogger(remark) });
+export async function onZooKeeper(placement: Placement, remark: Remark): Promise<System> {
+  const client = await connectAt(placement, { logger: toLogger(remark) });
   const { stateChanges } = client;
   client.on('error', remark);
   // The logger reports the other states.

@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util';
 import { EVENT_NAMES } from './events.ts';
 import { KILL_NAMES } from './kills.ts';
+import type { Lineup } from './lineup.ts';
 import { STOP_NAMES } from './stops.ts';
 import { SYSTEMS } from './system.ts';
 
@@ -12,10 +13,9 @@ export type SlowServers = (typeof SLOW_SERVERS)[number];
 export const USAGE = `npm run bench -- day [options]
   --runs N        repeats everything (1)
   --events A,B    of ${ALL_EVENTS.join(', ')} (all)
-  --systems A,B   of ${SYSTEMS.join(', ')} (recommended,redis)
-  --apache        runs Apache's servers instead of ours: Debian's, or those in JAVA_CLASS_PATH;
-                  --systems is then recommendedForApache,recommended by default
-  --defaults      connects with the released defaults instead of recommended
+  --systems A,B   of ${SYSTEMS.join(', ')} (both; ours with --apache or --mixed)
+  --apache        runs Apache's servers instead of ours: Debian's, or those in JAVA_CLASS_PATH
+  --mixed         runs both kinds in one ensemble: two of Apache's in odd runs, and two of ours in even ones
   --kills N       how often ${KILL_NAMES.join(' and ')} kill a leader that has a crashFolder (50)
   --tail S        seconds to keep counting after the service has recovered (2)
   --verbose       prints each loss, error and change of connection, with its time
@@ -42,7 +42,7 @@ export function readOptions(args: string[]) {
       events: text(ALL_EVENTS.join()),
       systems: { type: 'string' },
       apache: flag,
-      defaults: flag,
+      mixed: flag,
       kills: text('50'),
       tail: text('2'),
       verbose: flag,
@@ -54,17 +54,16 @@ export function readOptions(args: string[]) {
       seconds: text('15'),
     },
   });
-  if (values.apache && values.overload) {
-    throw new Error("--overload can't run with --apache: without proveLease, its two policies act alike there");
-  }
-  const defaultSystems = values.apache ? 'recommendedForApache,recommended' : 'recommended,redis';
-  const systems = toChoices('systems', values.systems ?? defaultSystems, SYSTEMS);
+  if (values.apache && values.mixed) throw new Error('choose either --apache or --mixed');
+  const lineup: Lineup = values.apache ? 'apache' : values.mixed ? 'mixed' : 'ours';
+  if (lineup !== 'ours' && values.overload) throw new Error('--overload runs only on our servers');
+  const systems = toChoices('systems', values.systems ?? (lineup === 'ours' ? 'ours,redis' : 'ours'), SYSTEMS);
   return {
     help: values.help,
     runs: toCount('runs', values.runs),
     events: toChoices('events', values.events, ALL_EVENTS),
-    systems: [...new Set(systems.map((system) => (values.defaults && system === 'recommended' ? 'defaults' : system)))],
-    make: values.apache ? ('Apache ZooKeeper' as const) : ('ours' as const),
+    systems: [...new Set(systems)],
+    lineup,
     kills: toCount('kills', values.kills),
     tailMs: toMs('tail', values.tail),
     verbose: values.verbose,

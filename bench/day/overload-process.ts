@@ -1,7 +1,7 @@
 /** A process of `overload.ts` with many clients. Each holds a lock, and keeps many writes in flight. */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ConnectionStateErrorPolicy, type CuratorFramework, connect, recommended } from 'zookeeper-client-ts';
+import { type ConnectionStateErrorPolicy, type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { lockManager } from 'zookeeper-recipes-ts';
 import { toLogger } from './on-zookeeper.ts';
 import { serve } from './remote.ts';
@@ -46,7 +46,7 @@ async function writeForever({ client, path, counts }: (typeof writers)[number]):
 }
 
 async function addWriter(hosts: string, policy: ConnectionStateErrorPolicy, name: string): Promise<void> {
-  const client = await connect(hosts, { ...recommended, connectionStateErrorPolicy: policy, logger });
+  const client = await connect(hosts, { connectionStateErrorPolicy: policy, logger });
   const counts = newCounts();
   client.on('state', (state) => {
     if (state === 'SUSPENDED') counts.moves++;

@@ -2,7 +2,7 @@
  * `npm run bench -- day --overload`: whether servers that are only slow drive their clients to and fro.
  *
  * Many clients hold a lock each, and write as fast as three servers let them. On top of that, servers stall by SIGSTOP
- * and run for 2 s, in turns. Each case runs with `recommended`, and again with only its policy changed to `standard`.
+ * and run for 2 s, in turns. Each case runs with the default policy `lease`, and again with `standard`.
  * A move is a SUSPENDED. An election moves every client under any policy, so the table counts elections too.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

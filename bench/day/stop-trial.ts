@@ -81,18 +81,22 @@ export class Instance {
 /** The first of the instances leads. `start` resolves when a new one serves. */
 export type StopAct = (instances: readonly Instance[], start: () => Promise<Instance>) => Promise<void>;
 
-export const runStopTrial = (act: StopAct, system: SystemName, make: Make): Promise<StopTrial> =>
-  withServers(system, make, (hosts) => measure(act, system, hosts));
+export const runStopTrial = (act: StopAct, system: SystemName, makes: readonly [Make, ...Make[]]): Promise<StopTrial> =>
+  withServers(system, makes, (hosts) => measure(act, system, hosts));
 
 /** One Redis, or three servers of `make`. */
-export async function withServers<T>(system: SystemName, make: Make, use: (hosts: string) => Promise<T>): Promise<T> {
+export async function withServers<T>(
+  system: SystemName,
+  makes: readonly [Make, ...Make[]],
+  use: (hosts: string) => Promise<T>,
+): Promise<T> {
   if (system === 'redis') {
     await using redis = await RedisServer.create();
     redis.start();
     await redis.untilServing();
     return await use(redis.host);
   }
-  await using ensemble = await MeasuredEnsemble.start(make, { size: 3 });
+  await using ensemble = await MeasuredEnsemble.start(makes, { size: 3 });
   return await use(ensemble.members.map(({ host }) => host).join());
 }
 

@@ -3,7 +3,6 @@ import { closeOnSignals, connect, type FrameworkOptions } from 'zookeeper-client
 import { JobQueue, LeaderLatch } from 'zookeeper-recipes-ts';
 import { peer } from '../peer.ts';
 import { type Class, LOCK_MS, LOCK_SETTINGS, type Redlock } from './on-redis.ts';
-import { CLIENT_OPTIONS } from './on-zookeeper.ts';
 import type { SystemName } from './system.ts';
 
 /** Name → how long its jobs take. */
@@ -37,7 +36,7 @@ interface StoppingSystem {
 }
 
 export const stoppingSystem = (name: SystemName, crashFolder?: string): StoppingSystem =>
-  name === 'redis' ? onRedis() : onZooKeeper({ ...CLIENT_OPTIONS[name], crashFolder });
+  name === 'redis' ? onRedis() : onZooKeeper({ crashFolder });
 
 const onZooKeeper = (options: FrameworkOptions): StoppingSystem => ({
   async serve(hosts, { lead, work }) {

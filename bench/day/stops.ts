@@ -1,7 +1,7 @@
 /** The events of an ordinary day in which the service's own instances stop, and what they may cost. */
 import { printTable } from '../rates.ts';
-import type { Make } from '../servers.ts';
 import { sum } from './harm.ts';
+import { type Lineup, makesOf } from './lineup.ts';
 import { runStopTrial, type StopAct, type StopTrial } from './stop-trial.ts';
 import type { SystemName } from './system.ts';
 import { SYSTEM_TITLES, toSeconds } from './table.ts';
@@ -59,13 +59,13 @@ interface Result {
 export async function measureStops(
   names: readonly StopName[],
   systems: readonly SystemName[],
-  { runs, make, verbose }: { readonly runs: number; readonly make: Make; readonly verbose: boolean },
+  { runs, lineup, verbose }: { readonly runs: number; readonly lineup: Lineup; readonly verbose: boolean },
 ): Promise<void> {
   const results = names.flatMap((name) => systems.map((system): Result => ({ name, system, trials: [] })));
   for (let run = 1; run <= runs; run++) {
     for (const { name, system, trials } of results) {
       console.error(`run ${run} of ${runs}: ${name}, ${system}`);
-      const trial = await runStopTrial(STOPS[name].act, system, make);
+      const trial = await runStopTrial(STOPS[name].act, system, makesOf(lineup, run));
       if (verbose) for (const line of trial.story) console.error(`  ${line}`);
       trials.push(trial);
     }

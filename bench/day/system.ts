@@ -1,7 +1,7 @@
 /** What the service needs of a system. `on-zookeeper.ts` and `on-redis.ts` provide it. */
 
-/** Our client with the options of that name; our client without options; BullMQ and redlock on Redis. */
-export const SYSTEMS = ['recommended', 'recommendedForApache', 'defaults', 'redis'] as const;
+/** Our client, with no options; BullMQ and redlock on Redis. */
+export const SYSTEMS = ['ours', 'redis'] as const;
 export type SystemName = (typeof SYSTEMS)[number];
 
 /** Rejects if its signal has interrupted it. */

@@ -1,8 +1,8 @@
 /** Judges and prints the results of the events. */
 import { printTable } from '../rates.ts';
-import type { Make } from '../servers.ts';
 import type { DayEvent, EventName } from './events.ts';
 import { type Harm, sum } from './harm.ts';
+import type { Lineup } from './lineup.ts';
 import type { SystemName } from './system.ts';
 import type { Trial } from './trial.ts';
 
@@ -10,15 +10,13 @@ export interface Result {
   readonly name: EventName;
   readonly event: DayEvent;
   readonly system: SystemName;
-  readonly make: Make;
+  readonly lineup: Lineup;
   /** One for each run; none if the event has no counterpart on the system. */
   readonly trials: Trial[];
 }
 
 export const SYSTEM_TITLES: Record<SystemName, string> = {
-  recommended: 'ours, recommended',
-  recommendedForApache: 'ours, recommendedForApache',
-  defaults: 'ours, defaults',
+  ours: 'ours',
   redis: 'BullMQ, redlock',
 };
 
@@ -34,19 +32,24 @@ const COUNTS: readonly { key: keyof Harm; title: string; isLoss: boolean }[] = [
   { key: 'failedCalls', title: 'failed calls', isLoss: false },
 ];
 
-/** The others are there for comparison. */
-const hasGoals = ({ system, make }: Result): boolean =>
-  make === 'ours' ? system !== 'redis' : system === 'recommendedForApache';
+/** The peers are there for comparison. */
+const hasGoals = ({ system }: Result): boolean => system === 'ours';
 
-/** The goals that any run has missed. Apache's servers decide their own pauses. */
+/** Apache's servers decide their own pauses. */
+const pauseGoalOf = ({ event, lineup }: Result): number | undefined =>
+  lineup === 'ours' ? event.pauseMsMax : undefined;
+
+/** The goals that any run has missed. */
 export function missesOf(result: Result): string[] {
   if (!hasGoals(result)) return [];
-  const { event, make, trials } = result;
+  const { event, trials } = result;
+  const pauseMsMax = pauseGoalOf(result) ?? Number.POSITIVE_INFINITY;
+  const losses = COUNTS.filter(({ key, isLoss }) => (event.strandsHolder ? key === 'secondHolders' : isLoss));
   const misses = {
-    losses: trials.some((trial) => COUNTS.some(({ key, isLoss }) => isLoss && trial[key] > 0)),
-    pause:
-      make === 'ours' &&
-      trials.some(({ callPauseMs, watchPauseMs }) => Math.max(callPauseMs, watchPauseMs) > event.pauseMsMax),
+    losses: trials.some((trial) => losses.some(({ key }) => trial[key] > 0)),
+    pause: trials.some(({ callPauseMs, watchPauseMs }) => Math.max(callPauseMs, watchPauseMs) > pauseMsMax),
+    // Otherwise nothing was shown.
+    takeover: trials.some(({ lostLeaderships }) => event.strandsHolder && lostLeaderships === 0),
     recovery: trials.some(({ hasRecovered }) => !hasRecovered),
     rejoin: trials.some(({ rejoinMs }) => rejoinMs === Number.POSITIVE_INFINITY),
   };
@@ -62,12 +65,14 @@ export function printResults(results: readonly Result[]): void {
 }
 
 function toRow(result: Result): (string | number)[] {
-  const { event, system, make, trials } = result;
+  const { event, system, trials } = result;
   const names = [event.title, SYSTEM_TITLES[system]];
   if (trials.length === 0) return [...names, ...COUNTS.map(() => '–'), '–', '–', '', 'no counterpart'];
   const misses = missesOf(result);
+  const pauseMsMax = pauseGoalOf(result);
+  const lost = event.strandsHolder ? '0 second holders' : '0 lost';
   const verdict = [
-    make === 'ours' ? `0 lost, ${event.pauseMsMax / 1000} s` : '0 lost',
+    pauseMsMax === undefined ? lost : `${lost}, ${pauseMsMax / 1000} s`,
     misses.length === 0 ? 'met' : `missed: ${misses.join(', ')}`,
   ];
   return [

@@ -33,10 +33,12 @@ interface Plan {
   readonly target: Server;
   readonly act: Act;
   readonly rejoining?: Member | undefined;
+  readonly cutOff?: () => () => void;
+  readonly strandsHolder?: true | undefined;
 }
 
 interface Options {
-  readonly make: Make;
+  readonly makes: readonly [Make, ...Make[]];
   /** How long it keeps counting after the service has recovered. */
   readonly tailMs: number;
 }
@@ -53,7 +55,7 @@ export async function runTrial(event: DayEvent, system: SystemName, options: Opt
 }
 
 /** Undefined if an instance has moved before the event, which might then hit nobody. */
-async function tryTrial(event: DayEvent, system: SystemName, { make, tailMs }: Options): Promise<Trial | undefined> {
+async function tryTrial(event: DayEvent, system: SystemName, { makes, tailMs }: Options): Promise<Trial | undefined> {
   if (system === 'redis') {
     assert(event.redis.kind !== 'none');
     await using redis = await RedisServer.create();
@@ -62,15 +64,28 @@ async function tryTrial(event: DayEvent, system: SystemName, { make, tailMs }: O
     return await measure({ system, servers: [redis], target: redis, act: event.redis.act }, tailMs);
   }
   const size = event.target === 'standalone' ? 1 : 3;
-  await using ensemble = await MeasuredEnsemble.start(make, { size, diskCanHang: event.hangsDisk ?? false });
+  await using ensemble = await MeasuredEnsemble.start(makes, {
+    size,
+    diskCanHang: event.hangsDisk ?? false,
+    canBeCut: event.cuts ?? false,
+  });
   const servers = ensemble.members;
   const modes = await Promise.all(servers.map((server) => server.mode()));
   const target = servers[modes.indexOf(event.target)] ?? assert.fail(`no server is ${event.target}: ${modes}`);
-  return await measure({ system, servers, target, act: event.act, rejoining: event.measuresRejoin && target }, tailMs);
+  const cutOff = () => {
+    const { links = assert.fail('the servers have no relays') } = ensemble;
+    links.cutOff(servers.indexOf(target));
+    return () => links.heal();
+  };
+  const { act, measuresRejoin, strandsHolder } = event;
+  return await measure(
+    { system, servers, target, act, rejoining: measuresRejoin && target, cutOff, strandsHolder },
+    tailMs,
+  );
 }
 
 async function measure(plan: Plan, tailMs: number): Promise<Trial | undefined> {
-  const { servers, target, act, rejoining } = plan;
+  const { servers, target, act, rejoining, cutOff = () => assert.fail('there is nothing to cut') } = plan;
   await using instances = forkAll<Instance>(new URL('instance-process.js', import.meta.url), INSTANCES);
   const { leader, leaseMs } = await startService(instances, plan);
   if ((await statusesOf(instances)).some(({ hasLostConnection }) => hasLostConnection)) return undefined;
@@ -78,7 +93,7 @@ async function measure(plan: Plan, tailMs: number): Promise<Trial | undefined> {
   const steps: Entry[] = [];
   const remark: Remark = (text) => steps.push({ at: sharedNow(), text: `${text}` });
   const from = sharedNow();
-  await act({ servers, target, leaseMs, remark, dropConnections: () => leader.call('dropConnections') });
+  await act({ servers, target, leaseMs, remark, cutOff, dropConnections: () => leader.call('dropConnections') });
   const [hasRecovered, rejoinMs] = await Promise.all([untilWorking(instances), rejoining && msToFollow(rejoining)]);
   await sleep(tailMs);
   const window = { from, to: sharedNow() };
@@ -99,11 +114,14 @@ async function measure(plan: Plan, tailMs: number): Promise<Trial | undefined> {
 }
 
 /** The first instance connects to the target, and leads before the others start. So an event hits where it hurts most. */
-async function startService(instances: Instances, { system, servers, target }: Plan) {
+async function startService(instances: Instances, { system, servers, target, strandsHolder }: Plan) {
   const hosts = servers.map(({ host }) => host).join();
   const others = servers.filter((server) => server !== target);
   const [leader = assert.fail('no instances'), ...rest] = instances;
-  const leaseMs = await leader.call('start', system, 0, { hosts, firstHost: target.host });
+  const leaseMs = await leader.call('start', system, 0, {
+    hosts: strandsHolder ? target.host : hosts,
+    firstHost: target.host,
+  });
   const leads = await until(async () => (await leader.call('status')).longRuns.includes('leadership'), PATIENCE_MS);
   await Promise.all(
     rest.map((each, at) => each.call('start', system, at + 1, { hosts, firstHost: (others[at] ?? target).host })),
