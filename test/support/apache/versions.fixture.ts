@@ -3,12 +3,12 @@ import type { Runner } from '../ensemble/ensemble-processes.fixture.ts';
 import { refuseWhereRequired, whyNoApacheZooKeeper } from './apache-zookeeper.ts';
 import { java } from './ensemble-runners.fixture.ts';
 
-export type ApacheVersion = '3.4' | '3.6' | '3.8' | '3.9';
+export type ApacheVersion = '3.4' | '3.6' | '3.8' | '3.9' | '3.9.3';
 
 /** It needs no variable, because `zk-server.sh` runs it by default. */
 const OF_DEBIAN: ApacheVersion = '3.8';
 
-const variableOf = (version: ApacheVersion): string => `ZOOKEEPER_${version.replace('.', '_')}_CLASSPATH`;
+const variableOf = (version: ApacheVersion): string => `ZOOKEEPER_${version.replaceAll('.', '_')}_CLASSPATH`;
 
 /**
  * Why that version can't run on this machine, or undefined if it can.
