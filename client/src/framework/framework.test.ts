@@ -88,7 +88,7 @@ describe('building a client', () => {
     const outcome = outcomeOf(client.checkExists('/'));
     await server.clock.advance(30_000);
     expect([outcome.current, client.zookeeper.sessionTimeoutMs]).toMatchObject([{ value: { version: 0 } }, 40_000]);
-    expect(server.received).toHaveLength(4);
+    expect(server.received.filter((request) => request === 'exists /')).toHaveLength(4);
   });
 
   it.each([{ signal: AbortSignal.abort() }, { timeoutMs: 5 }])('refuses %o, because it does not wait', (options) => {

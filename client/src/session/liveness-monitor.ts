@@ -36,6 +36,9 @@ const UNMARKED: readonly number[] = [ErrorCode.SESSION_EXPIRED, ErrorCode.SESSIO
 /** Of the session timeout. A flood may hide that requests vanish, so half of the work's time to stop is kept. */
 const BEHIND_SHARE_MAX = 1 / 6;
 
+/** A folder's session lasts an hour. Its calls must fail sooner than that if the host is frozen, and say so. */
+const FOLDER_SILENCE_MS_MAX = 30_000;
+
 /** What the monitor knows of its connection and session, and can ask of them. */
 export interface Monitored {
   readonly clock: Clock;
@@ -44,6 +47,7 @@ export interface Monitored {
   /** `host:port`. */
   readonly server: string;
   readonly readOnly: boolean;
+  readonly isFolder: boolean;
   /** When the handshake was sent, by the lease's clock. */
   readonly handshakeAt: number;
   readonly holdings: Holdings;
@@ -251,7 +255,9 @@ export class LivenessMonitor {
 
   /** When the server has been silent for too long. */
   #silenceEnd(): number {
-    return Math.max(this.silentSince + readTimeoutMs(this.#it.lease.timeoutMs), this.#excusedUntil);
+    const { lease, isFolder } = this.#it;
+    const silenceMs = Math.min(readTimeoutMs(lease.timeoutMs), isFolder ? FOLDER_SILENCE_MS_MAX : lease.timeoutMs);
+    return Math.max(this.silentSince + silenceMs, this.#excusedUntil);
   }
 
   #proofEnd(): number {

@@ -151,7 +151,7 @@ export class Supervisor implements Parent {
     if (!guest.isDead) this.#crash(new Error('it calls process.abort'), this.#options.restartOnCrash);
   }
 
-  /** The clients of `closeOnSignals` close their sessions then. */
+  /** Its clients close their sessions then. */
   #giveLastMoment(guest: Guest): void {
     this.#isInLastMoment = true;
     guest.enter(() => guest.events.emit(LAST_MOMENT));

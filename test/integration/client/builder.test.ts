@@ -12,7 +12,7 @@ it.each([CuratorFramework, CuratorFrameworkFactory])(
     await using client = builder(options).connectString(server.connectString).namespace('late').build().start();
     const { signal, id } = await new Promise((resolve) => lead(client, '/leader', resolve));
     expect([client.zookeeper.sessionTimeoutMs, client.namespace, id]).toEqual([
-      16_000,
+      40_000,
       'late',
       `${hostname()}:${process.pid}`,
     ]);
@@ -30,8 +30,9 @@ it.each(['retry', 'retryPolicy'])('the builder uses the option %s, unless its se
 it('the builder ignores no argument in silence', () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => warn.mockRestore());
-  CuratorFramework.builder({ sessionTimeout: 1, timeoutMs: 1 });
-  expect(warn.mock.calls.join()).toMatch(/did you mean sessionTimeoutMs.*to blockUntilConnected/);
+  CuratorFramework.builder({ sessionTimeout: 1 });
+  expect(warn.mock.calls.join()).toMatch(/did you mean sessionTimeoutMs/);
+  expect(() => CuratorFramework.builder({ timeoutMs: 1 })).toThrow('to blockUntilConnected');
   expect(() => CuratorFramework.builder('localhost:1')).toThrow('takes an object with options');
   expect(() => CuratorFrameworkFactory.newClient('localhost:1')).toThrow('(connectString, retryPolicy)');
 });

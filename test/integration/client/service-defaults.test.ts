@@ -39,10 +39,10 @@ describe('without a server', () => {
   });
 });
 
-it('a client asks for a session of 60 s', async () => {
+it('a client asks for a session of 40 s', async () => {
   await using server = await TestingServer.start({ maxSessionTimeoutMs: 600_000 });
   await using client = await connect(server.connectString);
-  expect(client.zookeeper.sessionTimeoutMs).toBe(60_000);
+  expect(client.zookeeper.sessionTimeoutMs).toBe(40_000);
 });
 
 it('a znode is open to every client', async () => {

@@ -141,6 +141,25 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       },
     );
 
+    it.concurrent('fails the calls that a frozen host does not answer, long before a lock ends', long, async (test) => {
+      const { startUntil } = newPlace(test);
+      const host = await startUntil('connected', connecting());
+      const calling = `${connecting('{ retry: new curator.RetryNTimes(0, 0) }')}
+        const held = await new curator.InterProcessMutex(client, '/lock').acquire();
+        console.log('holds');
+        for (;;) await client.checkExists('/').catch((error) => console.log(error.code, 'held:', held.isHeld()));`;
+      const holder = await startUntil('holds', calling);
+      process.kill(host.pid, 'SIGSTOP');
+      await holder.prints('CONNECTION_LOSS held: true');
+      process.kill(host.pid, 'SIGCONT');
+    });
+
+    it.concurrent('refuses to leave the locks of a dead process for an hour', async (test) => {
+      const program = newPlace(test).start(`${connecting()}closeOnSignals(client, { closeAtExit: false });`);
+      test.expect(await program.exited).not.toBe(0);
+      test.expect(program.stdout + program.stderr).toContain("set the client's sessionTimeoutMs");
+    });
+
     it.concurrent(
       'tells a program without the import what it lacks, and serves it once there is a host',
       long,

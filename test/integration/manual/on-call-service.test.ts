@@ -57,17 +57,20 @@ class Scene {
     const options = { sessionTimeoutMs: 4000, authorization: [{ scheme: 'digest', auth: 'shop:secret' }] };
     const client = await connect(server.connectString, { ...options, logger: this.#logger, ports });
     await server.clock.settle();
-    return { server, mutex: new InterProcessMutex(client, '/locks/report') };
+    return { server, client, mutex: new InterProcessMutex(client, '/locks/report') };
   }
 }
 
 const incidents: Record<string, (scene: Scene) => Promise<void>> = {
   async 'Leadership moves again and again'(scene) {
-    const { server, client } = await scene.real();
+    const { server, client } = await scene.inVirtualTime();
     await new LeaderLatch(client, '/master', { id: 'host-7' }).start().leadership();
     const [lowest] = (await client.zookeeper.getChildren('/master')).children;
     expect(String((await client.getData(`/master/${lowest}`)).data)).toBe('host-7');
-    server.dropConnections();
+    server.stop();
+    await server.clock.advance(client.zookeeper.sessionTimeoutMs * 0.7);
+    server.start();
+    await server.clock.advance(3000);
   },
   async 'Nobody leads'(scene) {
     const { client } = await scene.real();

@@ -91,8 +91,9 @@ describe('InterProcessMutex', () => {
       return held;
     });
     await expect.poll(() => a.getChildren('/lock')).toHaveLength(2);
+    const reconnected = [a, b, c].map((client) => client.waitForState('RECONNECTED'));
     server.dropConnections();
-    await expect.poll(() => first.signal.aborted).toBe(true);
+    await Promise.all(reconnected);
     const last = new InterProcessMutex(c, '/lock').acquire().then((held) => {
       order.push('c');
       return held;

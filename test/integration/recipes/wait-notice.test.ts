@@ -13,10 +13,10 @@ import {
 import { TestingClock, TestingServer } from 'zookeeper-server-ts/testing';
 import { orKeeper } from '../../support/keeper/keeper-switch.fixture.ts';
 
-const HOLDER = /^waiting at \/r behind holder; if that process has died, for up to 60 s$/;
+const HOLDER = /^waiting at \/r behind holder; if that process has died, for up to 40 s$/;
 const LEASE =
   /^waiting at \/r for a lease: 1 of 1 are taken, the oldest is \/r\/leases\/_c_\S+; if that process has died/;
-const NAMELESS = /^waiting at \/r behind the session 0x\w+; if that process has died, for up to 60 s$/;
+const NAMELESS = /^waiting at \/r behind the session 0x\w+; if that process has died, for up to 40 s$/;
 const select = (client, done) => {
   const takeLeadership = (_client, { signal }) => new Promise((end) => done(signal.addEventListener('abort', end)));
   new LeaderSelector(client, '/r', { takeLeadership }).start();

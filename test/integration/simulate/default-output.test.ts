@@ -64,7 +64,7 @@ async function linesOf(main, strike, options = {}): Promise<string[]> {
   await simulate({ seeds: 1 }, async (world) => {
     const hosts = await world.ensemble(1);
     const holder = world.process('a', async () => {
-      const client = await connect(hosts, { ...options });
+      const client = await connect(hosts, options);
       closeOnSignals(client, { timeoutMs: 4000 });
       await main(client);
     });
@@ -76,17 +76,17 @@ async function linesOf(main, strike, options = {}): Promise<string[]> {
   return lines;
 }
 
-const OVER = /: session 0x1 is over, or may be: nothing heard for \d+ ms, its timeout is 16000 ms.*/;
+const OVER = /: session 0x1 is over, or may be: nothing heard for \d+ ms, its timeout is 40000 ms.*/;
 const withoutOver = (lines: string[]) => lines.map((line) => line.replace(OVER, ': OVER'));
 
 describe.each(HOLDERS)('%s', { tags: ['long'] }, (_name, hold, named) => {
   it('shares one line with its session after a freeze', async () => {
-    const lines = await linesOf(hold, (a) => a.freeze(30_000));
+    const lines = await linesOf(hold, (a) => a.freeze(60_000));
     expect(withoutOver(lines)).toEqual([`lost the session and ${named}: OVER`]);
   });
 
   it('has one line when its signal fires in an outage that the session outlasts', async () => {
-    const lines = await linesOf(hold, (a) => a.cutOff(11_000), { connectionStateErrorPolicy: 'standard' });
+    const lines = await linesOf(hold, (a) => a.cutOff(28_000), { connectionStateErrorPolicy: 'standard' });
     expect(lines).toEqual([`lost ${named}: the connection to the servers is gone`]);
   });
 
@@ -112,7 +112,7 @@ describe('a loss', () => {
       lead(client, '/leader', untilSignal);
       for (let name = 0; name < 100; name++) void lockManager(client, '/r').request(`${name}`, untilSignal);
     };
-    expect(withoutOver(await linesOf(hold, (a) => a.freeze(30_000)))).toEqual([
+    expect(withoutOver(await linesOf(hold, (a) => a.freeze(60_000)))).toEqual([
       expect.stringMatching(/^lost the session and .*100 locks \(\/r\/\d+, \/r\/\d+, \/r\/\d+, …\).*: OVER$/),
     ]);
   });
@@ -168,14 +168,14 @@ describe('a loss', () => {
     };
 
     it('is none if it outlasts the outage', async () => {
-      const outlast = (a) => a.cutOff(11_000).then(() => sleep(20_000));
-      expect(await linesOf(workFor(30_000), outlast, standard)).toEqual([]);
+      const outlast = (a) => a.cutOff(28_000).then(() => sleep(20_000));
+      expect(await linesOf(workFor(50_000), outlast, standard)).toEqual([]);
     });
 
     it('is none if a shutdown gives it back after the outage', async () => {
       const stopLater = (a) =>
         a
-          .cutOff(11_000)
+          .cutOff(28_000)
           .then(() => sleep(10_000))
           .then(() => a.sigterm(60_000));
       const lines = await linesOf(workFor(100_000), stopLater, standard);
@@ -186,15 +186,15 @@ describe('a loss', () => {
       const closeLater = async (client) => {
         await produce(client);
         const consumer = consume(client, () => sleep(100_000));
-        await sleep(30_000);
+        await sleep(50_000);
         await consumer.close({ timeoutMs: 0 });
       };
-      const lines = await linesOf(closeLater, (a) => a.cutOff(11_000).then(() => sleep(20_000)), standard);
+      const lines = await linesOf(closeLater, (a) => a.cutOff(28_000).then(() => sleep(20_000)), standard);
       expect(lines).toEqual([]);
     });
 
     it('is printed when its session ends', async () => {
-      const lines = await linesOf(workFor(100_000), (a) => a.cutOff(30_000), standard);
+      const lines = await linesOf(workFor(100_000), (a) => a.cutOff(60_000), standard);
       expect(withoutOver(lines)).toEqual([`lost the session and ${named}: OVER`]);
     });
   });
@@ -203,21 +203,21 @@ describe('a loss', () => {
     const loop = async (client) => {
       const jobs = new JobQueue(client, '/r');
       await jobs.add('a', { id: '17' });
-      for await (const job of jobs.consume()) if (await sleep(30_000).then(() => job.signal.aborted)) break;
+      for await (const job of jobs.consume()) if (await sleep(50_000).then(() => job.signal.aborted)) break;
     };
-    const outlast = (a) => a.cutOff(11_000).then(() => sleep(20_000));
+    const outlast = (a) => a.cutOff(28_000).then(() => sleep(20_000));
     const lines = await linesOf(loop, outlast, { connectionStateErrorPolicy: 'standard' });
     expect(lines).toEqual(['lost the job 17 of /r: the connection to the servers is gone']);
   });
 
   it('of an idle session has a line', async () => {
-    const lines = await linesOf(Boolean, (a) => a.freeze(30_000));
+    const lines = await linesOf(Boolean, (a) => a.freeze(60_000));
     expect(withoutOver(lines)).toEqual(['lost the session: OVER']);
   });
 
   it('leaves the standard error alone if there is a logger', async () => {
     const logger = { debug() {}, info() {}, warn() {}, error() {} };
     const hold = (client) => lead(client, '/r', untilSignal);
-    expect(await linesOf(hold, (a) => a.freeze(30_000), { logger })).toEqual([]);
+    expect(await linesOf(hold, (a) => a.freeze(60_000), { logger })).toEqual([]);
   });
 });

@@ -13,9 +13,9 @@ async function connected(options: ConnectOptions = {}, server = new FakeServer()
   return { server, client, clock: server.clock };
 }
 
-it('by default a session lasts 60 seconds, and a call fails after a minute without a connection', async () => {
+it('by default a session lasts 40 seconds, and a call fails after a minute without a connection', async () => {
   const { server, client, clock } = await connected();
-  expect(client.zookeeper.sessionTimeoutMs).toBe(60_000);
+  expect(client.zookeeper.sessionTimeoutMs).toBe(40_000);
   server.stop();
   await clock.settle();
   const failures: unknown[] = [];
@@ -48,9 +48,9 @@ it('servers with the usual tick grant 4 to 40 seconds, and take a wrong password
 
 it('a session of 2 seconds can end at a restart of the server', async () => {
   const { server, client, clock } = await connected({ sessionTimeoutMs: 2000 });
-  await clock.advance(600);
+  await clock.advance(300);
   server.stop();
-  await clock.advance(1400);
+  await clock.advance(1700);
   expect(client.state).toBe('LOST');
 });
 

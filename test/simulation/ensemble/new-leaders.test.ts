@@ -83,7 +83,7 @@ describe('a leader that stops', () => {
     // One run differs from the next by more than the two ways do.
     const pauses = { afterStop: 0, afterCrash: 0 };
     let handOvers = 0;
-    for (let seed = 1; seed <= 3; seed++) {
+    for (let seed = 1; seed <= 6; seed++) {
       const [stopped, crashed] = [
         await new Stage({ ...size, seed }).start(),
         await new Stage({ ...size, seed }).start(),

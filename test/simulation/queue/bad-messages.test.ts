@@ -88,7 +88,7 @@ describe('good messages', () => {
       await run.runFor(700);
     }
     const bad = calls.filter(({ hasFailed }) => hasFailed).map(({ ms }) => ms);
-    const pauses = bad.slice(1).map((ms, at) => Math.floor((ms - bad[at]) / 100) * 100);
+    const pauses = bad.slice(1).map((ms, at) => Math.floor(Math.round(ms - bad[at]) / 100) * 100);
     expect(pauses.slice(0, 11)).toEqual([100, 200, 400, 800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
   });
 

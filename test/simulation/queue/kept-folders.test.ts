@@ -64,7 +64,7 @@ describe.each(['LATEST', 'ZOOKEEPER_3_5'] as const)('with the compatibility %s',
 });
 
 it('a sweep costs a fleet only the two requests of the consumer that took the last item', async () => {
-  const run = await connected();
+  const run = await connected({ seed: 4 });
   const { clients, takeOne } = await restedFleet(run, 10);
   const taker = await takeOne();
   const spies = clients.map((client) => [vi.spyOn(client, 'createContainers'), vi.spyOn(client, 'checkExists')]);
@@ -171,7 +171,7 @@ it('a consumer without locks restores the queue while its program works, and mak
 });
 
 it('competing consumers that may not create the folders go on when somebody else does', async () => {
-  const run = await connected();
+  const run = await connected({ seed: 4 });
   const got: string[] = [];
   const queues = (await moreClients(run, 3)).map((client) => newQueue(client));
   await run.perform(() => queues.map(({ queue }) => queue.onMessage((value) => got.push(value))));

@@ -1,11 +1,12 @@
 /** Queues on servers that close the connection when a client asks for a persistent watch, as ZooKeeper 3.5 does. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import { DistributedPriorityQueue, InterProcessMutex, string } from 'zookeeper-recipes-ts';
 import { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { numbers } from '../../support/recipes/queue.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
+import { dropLeases } from '../../support/simulator/without-leases.ts';
 
 it('a long queue costs its client neither the connection nor a lock', async () => {
   const met = new Set<string>();
@@ -43,6 +44,7 @@ it('one lost connection is no refusal, however many requests for persistent watc
 });
 
 it('the probe is repeated after a refused connection, and not after a success', async () => {
+  onTestFinished(dropLeases());
   const run = await connected({ hasOffers: false });
   const results: boolean[] = [];
   for (const refuses of [true, false, true]) {
@@ -53,6 +55,7 @@ it('the probe is repeated after a refused connection, and not after a success', 
 });
 
 it('the probe ends with its client', async () => {
+  onTestFinished(dropLeases());
   const run = await connected({ hasOffers: false });
   await run.perform(() => Promise.all([run.client.zookeeper.supportsPersistentWatches(), run.client.close()]));
   expect([run.timers, run.wire.openConnections]).toEqual([0, 0]);
