@@ -1,6 +1,7 @@
 /** The proof of a lease: what it sends, what it outlasts, and when it must end an ownership. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { InterProcessMutex, JobQueue, LeaderLatch, lead, lockManager, schedule, shards } from 'zookeeper-recipes-ts';
 import { dropLeases } from '../../support/simulator/without-leases.ts';
 import { likeApache } from '../ensemble/versions.fixture.ts';
@@ -68,7 +69,11 @@ describe('on servers without leases,', () => {
     expect([end, syncs > 0, holder.wire.syncs - syncs, holder.wire.questions]).toEqual([{}, true, 0, 2]);
   });
 
-  it('no idle recipe sends a sync to a server of 3.9.3', async () => {
+  it('no idle recipe sends a sync to a server of 3.9.3, nor do the metrics of a queue', async () => {
+    let depths = 0;
+    const onDepth = () => void depths++;
+    subscribe('zookeeper:queue-depth', onDepth);
+    onTestFinished(() => void unsubscribe('zookeeper:queue-depth', onDepth));
     const stage = await new Stage().start();
     const { client, run, wire, lock } = await stage.connect(['s1']);
     wire.version = '3.9.3';
@@ -84,7 +89,7 @@ describe('on servers without leases,', () => {
     await stage.world.runFor(5000);
     const { syncs } = wire;
     await stage.world.runFor(15 * TIMEOUT_MS);
-    expect(wire.syncs).toBe(syncs);
+    expect([wire.syncs, depths > 100]).toEqual([syncs, true]);
   });
 
   it('a short script sends no heartbeat, and does not ask for the version', async () => {

@@ -85,18 +85,21 @@ export class Ephemerals {
   verify(): void {
     const { oldest } = this;
     if (this.isRecounting || this.isEmpty) return;
-    if (oldest === undefined) this.recount();
-    else this.#look(oldest, () => this.recount());
+    if (oldest === undefined) this.#lookAtAll();
+    else this.#look(oldest, () => this.#lookAtAll());
   }
 
   recount(): void {
     // The server may not show yet what an earlier connection has created.
     const write: SessionRequest['write'] = (writer) => operations.sync.request.write(writer, { path: '/' });
     this.#read({ opCode: OpCode.sync, path: '/', write }, (code) => {
-      if (code !== ErrorCode.OK) return;
-      for (const path of this.#paths.keys()) this.#look(path);
-      for (const parent of this.#unnamed.keys()) this.#list(parent);
+      if (code === ErrorCode.OK) this.#lookAtAll();
     });
+  }
+
+  #lookAtAll(): void {
+    for (const path of this.#paths.keys()) this.#look(path);
+    for (const parent of this.#unnamed.keys()) this.#list(parent);
   }
 
   #look(path: string, onGone?: () => void): void {

@@ -66,7 +66,8 @@ export class JobInspector<T, Result> {
 
   /** For the metrics. In a long queue the oldest job is that of the first partitions, which are as old as the others. */
   async backlog(): Promise<QueueBacklog> {
-    const survey = await this.#surveyor.read(COUNTED);
+    // The metrics ask every few seconds, and a sync can stall a server of Apache 3.9.0 to 3.9.3.
+    const survey = await this.#surveyor.read(COUNTED, undefined, { mayLag: true });
     if (survey === undefined) return { waiting: 0, oldestAt: undefined };
     const { reader, layout } = survey;
     const { waiting } = countTickets(survey);

@@ -80,15 +80,16 @@ export class Surveyor {
     return this.#found ?? layout ?? new JobLayout(path, USUAL_PARTITIONS);
   }
 
-  /** Undefined if there is no queue. */
-  async read(shelves: readonly Shelf[], signal?: AbortSignal): Promise<Survey | undefined> {
+  /** Undefined if there is no queue. With `mayLag`, it sends no sync. */
+  async read(shelves: readonly Shelf[], signal?: AbortSignal, { mayLag = false } = {}): Promise<Survey | undefined> {
     const { client, path } = this.#store;
     const reader = new Reader(client, signal);
     for (;;) {
       const guess = this.layout;
-      const [layout, survey] = await readSynced({ client, path, reader, signal }, () =>
-        this.#read(reader, guess, shelves),
-      );
+      const read = () => this.#read(reader, guess, shelves);
+      const [layout, survey] = await (mayLag
+        ? Promise.all([JobLayout.read(reader, path), read()])
+        : readSynced({ client, path, reader, signal }, read));
       if (layout === undefined) return undefined;
       this.#found = layout;
       const hasRead = (shelf: Shelf) => guess.foldersOf(shelf).length >= layout.foldersOf(shelf).length;
