@@ -198,8 +198,8 @@ test('a change during an outage is applied', async () => {
   await until('it applies the new limit', () => limit === 20);
 });
 
-// 8. A create that happens twice
-// The server creates the znode, but its reply is lost. The client then retries.
+// 8. A create whose outcome is unknown
+// The server creates the znode, but its reply is lost. The client recognizes it only by a protected name.
 
 async function placeOrder(client: CuratorFramework, data: string) {
   const order = { data, mode: 'PERSISTENT_SEQUENTIAL' } as const;

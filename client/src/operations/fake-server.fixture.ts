@@ -37,7 +37,7 @@ import {
   watcherEvent,
   type Xid,
 } from 'zookeeper-protocol-ts';
-import { OFFERS_PATH } from 'zookeeper-protocol-ts/internal';
+import { LEASES_PATH, OFFERS_PATH } from 'zookeeper-protocol-ts/internal';
 import type { Connection, ConnectionHandler, HostAddress, Ports } from '../session/transport.ts';
 import { FakeTree } from './fake-tree.fixture.ts';
 import { VirtualClock } from './virtual-clock.fixture.ts';
@@ -81,7 +81,7 @@ class Refusal extends Error {
 
 const CONFIG_PATH = '/zookeeper/config';
 /** Every client reads it once. */
-const QUESTIONS = ['/keeper/api_version', OFFERS_PATH];
+const QUESTIONS = ['/keeper/api_version', LEASES_PATH, OFFERS_PATH];
 
 /** How a port without a listener answers. */
 const REFUSED = 'connect ECONNREFUSED';
@@ -98,6 +98,8 @@ export class FakeServer {
    * the refusal is lost; `'unreadable'`: it refuses them alone, as with `WatchManagerOptimized`.
    */
   persistentWatches: boolean | 'hang up' | 'unreadable' = true;
+  /** Whether it promises leases. Otherwise a client asks what it can do. It takes no heartbeats then, so own nothing for long. */
+  isOurs = true;
   /** Asked about each request but pings. */
   fate: (request: ReceivedRequest) => Fate | undefined = () => undefined;
   /** What `/zookeeper/config` holds, and whether clients may authenticate. */
@@ -266,6 +268,8 @@ export class FakeServer {
     const operation = opCodeName(type);
     // Every client reads it on every connection: no fate of a test's is meant for that.
     if (path === CONFIG_PATH) return this.#reply(connection, xid, ErrorCode.OK, run());
+    if (path === LEASES_PATH && this.isOurs && this.persistentWatches === true)
+      this.#sendEvent(connection, EventType.NodeCreated, path);
     if (QUESTIONS.includes(path)) return this.#reply(connection, xid, ErrorCode.NO_NODE);
     this.received.push(path === '' ? operation : `${operation} ${path}`);
     const fate = this.fate({ operation, path, sessionId: connection.sessionId });

@@ -26,7 +26,6 @@ export interface SessionHandler {
   onGraceCancelled?(): void;
   /** A connection has become ready, after it was reported. See `Session.isReady`. */
   onReady?(): void;
-  onWarning?(line: string): void;
   onEvent(event: WatcherEvent): void;
   /** Called on every new connection. The watches are sent before any queued request. */
   watchesToRestore(relativeZxid: Zxid): readonly SetWatches2Request[];

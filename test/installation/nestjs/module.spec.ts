@@ -172,12 +172,6 @@ describe('a queue that several modules register', () => {
   type Imported = NonNullable<ModuleMetadata['imports']>[number];
   const { registerQueue, registerQueueAsync } = CuratorModule;
   const TEXT = { serializer: string, partitions: 1 };
-  let warn: jest.SpyInstance;
-  const warnings = () => warn.mock.calls.map(([warning]) => String(warning));
-  beforeEach(() => {
-    warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  });
-  afterEach(() => warn.mockRestore());
 
   /** A module that provides its queue as `token`. */
   const feature = (name: string, registration: Imported = registerQueue({ name }), token = 'feature') => ({
@@ -205,11 +199,7 @@ describe('a queue that several modules register', () => {
         feature('mail'),
       ];
       const app = await start({ imports: order === 'before' ? imports : imports.reverse() });
-      expect([await formatOf(app.get('feature')), await formatOf(app.get('other')), warnings()]).toEqual([
-        'text',
-        'JSON',
-        [],
-      ]);
+      expect([await formatOf(app.get('feature')), await formatOf(app.get('other'))]).toEqual(['text', 'JSON']);
     });
   });
 
@@ -232,19 +222,18 @@ describe('a queue that several modules register', () => {
     expect(await Promise.all(both.map((app) => formatOf(app.get('feature'))))).toEqual(['text', 'JSON']);
   });
 
-  it('warns once of different options, and each module keeps its own', async () => {
+  it('keeps the options of each module, and refuses to choose among different ones', async () => {
     const one = feature('two', registerQueue({ name: 'two', ...TEXT, keepDone: { count: 1 } }), 'one');
     const useFactory = () => ({ serializer: json(), partitions: 1, keepDone: { ageMs: 1 } });
-    const app = await start({
-      imports: [forRoot(), one, feature('two', registerQueueAsync({ name: 'two', useFactory }))],
-    });
+    const imports = [forRoot(), one, feature('two', registerQueueAsync({ name: 'two', useFactory }))];
+    const app = await start({ imports });
     expect([await formatOf(app.get('one')), await formatOf(app.get('feature'))]).toEqual(['text', 'JSON']);
-    expect(warnings()).toEqual([
-      expect.stringContaining('/jobs/two is registered with different options (keepDone, serializer)'),
-    ]);
+    await expect(start({ imports: [...imports, registerQueue({ name: 'two' })] })).rejects.toThrow(
+      '/jobs/two by its name only, and other modules give it different options (keepDone, serializer)',
+    );
   });
 
-  it('does not warn of equal options', async () => {
+  it('takes equal options for one set', async () => {
     const traced = () => withTrace(json(), () => ({}));
     const one = registerQueue({ name: 'equal', serializer: traced(), keepDone: { count: 1, ageMs: 2 } });
     const other = registerQueue({
@@ -253,11 +242,11 @@ describe('a queue that several modules register', () => {
       maxBacklog: undefined,
       serializer: traced(),
     });
-    await start({ imports: [forRoot(), one, other] });
-    expect(warnings()).toEqual([]);
+    const app = await start({ imports: [forRoot(), one, other, feature('equal')] });
+    expect(await formatOf(app.get('feature'))).toBe('JSON');
   });
 
-  it.each(['constructor', 'property'])('starts with a warning if its options need the queue, by a %s', async (name) => {
+  it.each(['constructor', 'property'])('does not start if its options need the queue, by a %s', async (name) => {
     @Injectable()
     class ByConstructor {
       constructor(@InjectQueue(name) readonly queue: JobQueue) {}
@@ -273,16 +262,11 @@ describe('a queue that several modules register', () => {
     }
     @Module({ imports: [registerQueue({ name })], providers: [Inner, Config], exports: [Config] })
     class ConfigModule {}
-    await start({
-      imports: [
-        forRoot(),
-        registerQueueAsync({ name, imports: [ConfigModule], inject: [Config], useFactory: () => TEXT }),
-      ],
-    });
-    expect(warnings()).toEqual([expect.stringContaining('a provider that injects this queue')]);
+    const withOptions = registerQueueAsync({ name, imports: [ConfigModule], inject: [Config], useFactory: () => TEXT });
+    await expect(start({ imports: [forRoot(), withOptions] })).rejects.toThrow('a provider that injects this queue');
   });
 
-  it('starts, and warns, if the options need the queue through ModuleRef', async () => {
+  it('does not start, and does not hang, if the options need the queue through ModuleRef', async () => {
     const name = 'hidden';
     @Injectable()
     class Config {
@@ -297,8 +281,7 @@ describe('a queue that several modules register', () => {
       inject: ['config'],
       useFactory: () => TEXT,
     });
-    await start({ imports: [forRoot(), withOptions] });
-    expect(warnings()).toEqual([expect.stringContaining('have not come within 10 s')]);
+    await expect(start({ imports: [forRoot(), withOptions] })).rejects.toThrow('have not come within 10 s');
   }, 30_000);
 
   it('does not wait for options that are made for each request', async () => {
@@ -816,23 +799,6 @@ describe('a mistake gets its remedy', () => {
   const startProcessor = (options: unknown) =>
     startWith(decorated([], [withProcess, Processor('mail', loose(options))]));
 
-  it("in a warning for each option and event that only Nest's own packages have", async () => {
-    const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    const ofMethod = [OnWorkerEvent(loose('stalled')), Cron('@daily', loose({ name: 'a', utcOffset: 60 }))];
-    const ofClass = [withProcess, Processor(loose({ name: 'mail', configKey: 'b' }), loose({ limiter: {} }))];
-    const queue = CuratorModule.registerQueue(loose({ name: 'mail', defaultJobOptions: {} }));
-    await start({ imports: [forRoot(), queue], providers: [decorated(ofMethod, ofClass)] });
-    const warnings = warn.mock.calls.map(([warning]) => String(warning));
-    warn.mockRestore();
-    expect(warnings).toEqual([
-      expect.stringMatching(/"configKey", which is ignored/),
-      expect.stringMatching(/"defaultJobOptions".*pass attempts/),
-      expect.stringMatching(/"utcOffset".*write timeZone/),
-      expect.stringMatching(/"stalled".*job.signal/),
-      expect.stringMatching(/"limiter".*queue.configure/),
-    ]);
-  });
-
   it.each<[string, () => unknown, RegExp]>([
     [
       "BullMQ's connection",
@@ -844,7 +810,30 @@ describe('a mistake gets its remedy', () => {
       () => start({ imports: [forRoot({ shutdownTimeoutMs: loose('8s') })] }),
       /shutdownTimeoutMs/,
     ],
-    ['a flag as text', () => start({ imports: [forRoot({ workers: loose('false') })] }), /workers: .*pass a boolean/],
+    ["Nest's configKey", () => Processor(loose({ name: 'mail', configKey: 'b' })), /no option "configKey"/],
+    [
+      "BullMQ's defaultJobOptions",
+      () =>
+        start({ imports: [forRoot(), CuratorModule.registerQueue(loose({ name: 'mail', defaultJobOptions: {} }))] }),
+      /"defaultJobOptions".*pass attempts/,
+    ],
+    ["BullMQ's limiter", () => startProcessor({ limiter: {} }), /^Service.process: .*"limiter".*queue.configure/],
+    [
+      "BullMQ's event",
+      () => startWith(decorated([OnWorkerEvent(loose('stalled'))], [withProcess, Processor('mail')])),
+      /"stalled".*job.signal/,
+    ],
+    [
+      "cron's utcOffset",
+      () => startCron('@daily', { name: 'a', utcOffset: 60 }),
+      /^Service.run: .*"utcOffset".*write timeZone/,
+    ],
+    [
+      'options from a function',
+      () => startProcessor(() => ({})),
+      /^Service.process: options: a decorator does not call a function/,
+    ],
+    ['a flag as text', () => start({ imports: [forRoot({ workers: loose('false') })] }), /workers: .*true or false/],
     ['no factory', () => CuratorModule.forRootAsync({}), /needs useFactory, useClass or useExisting/],
     [
       'a factory without its method',

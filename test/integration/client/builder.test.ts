@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { CuratorFramework, CuratorFrameworkFactory, CuratorFrameworkState, RetryNTimes } from 'zookeeper-client-ts';
 import { lead } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
@@ -28,10 +28,7 @@ it.each(['retry', 'retryPolicy'])('the builder uses the option %s, unless its se
 });
 
 it('the builder ignores no argument in silence', () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  CuratorFramework.builder({ sessionTimeout: 1 });
-  expect(warn.mock.calls.join()).toMatch(/did you mean sessionTimeoutMs/);
+  expect(() => CuratorFramework.builder({ sessionTimeout: 1 })).toThrow('did you mean sessionTimeoutMs');
   expect(() => CuratorFramework.builder({ timeoutMs: 1 })).toThrow('to blockUntilConnected');
   expect(() => CuratorFramework.builder('localhost:1')).toThrow('takes an object with options');
   expect(() => CuratorFrameworkFactory.newClient('localhost:1')).toThrow('(connectString, retryPolicy)');

@@ -52,17 +52,13 @@ describe.skipIf(missing !== undefined)('on Apache ZooKeeper', () => {
     },
   );
 
-  it('the server restarts after the end of the largest session that gets no warning', async () => {
+  it('the server restarts after the end of the largest session that the client allows', async () => {
     await using server = await startApacheZooKeeper();
-    const warnings: string[] = [];
-    const warn = (line: string) => void warnings.push(line);
-    await using client = await connect(server.connectString, { logger: { ...logger, warn } });
+    await using client = await connect(server.connectString, { logger });
     // With their lengths, they are 2 bytes short of the limit.
     for (const name of 'abcd') await client.create(`/${name}`.padEnd(524_027, '-'), { mode: 'EPHEMERAL' });
     await expect(new InterProcessMutex(client, '/lock').acquire()).rejects.toMatchObject({ code: 'EPHEMERAL_LIMIT' });
-    expect(warnings).toEqual([]);
-    await client.create('/e', { mode: 'EPHEMERAL' });
-    expect(warnings).toEqual([expect.stringContaining('jute.maxbuffer')]);
+    await expect(client.create('/e', { mode: 'EPHEMERAL' })).rejects.toMatchObject({ code: 'EPHEMERAL_LIMIT' });
     await client.close();
     await server.restart();
     await using later = await connect(server.connectString, { logger });

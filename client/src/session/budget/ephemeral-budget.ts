@@ -23,7 +23,6 @@ interface BudgetOptions {
   readonly clock: { now(): number };
   /** Undefined while the server is being asked. */
   readonly mayHaveApache: () => boolean | undefined;
-  readonly warn?: (line: string) => void;
 }
 
 export class EphemeralBudget {

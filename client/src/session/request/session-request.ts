@@ -73,8 +73,8 @@ export interface NewEphemeral {
   readonly isSequential: boolean;
 }
 
-/** `shards` stands for the locks of its keys. */
-export type Creator = 'program' | 'recipe' | 'shards';
+/** `shards` stands for the locks of its keys, and `program` for all else. */
+export type Creator = 'program' | 'shards';
 
 /** Wire details of one request, for tracing. The session fills them in as the request proceeds. */
 
