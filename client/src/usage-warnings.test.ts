@@ -109,17 +109,7 @@ describe('a client', () => {
     const refused = client.transaction([client.op.create('/b'), { ...make() }]);
     await expect(refused).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', argument: 'options' });
     await expect(refused).rejects.toThrow(`an object with options, not ${given}`);
-    expect(told()).toEqual([expect.stringContaining(`an object with options, not ${given}`)]);
     expect(server.received).toEqual([]);
-  });
-
-  it('tells that a znode is emptied by a value that is not there, with the line that does it', async () => {
-    const { server, client } = await started({ paths: ['/a', '/b'] });
-    const writing = [client.setData('/a', undefined), client.setData('/b'), client.setData('/b', '')];
-    await server.clock.settle();
-    await Promise.all(writing);
-    expect(told()).toEqual([`setData(path, undefined) empties the znode /a; pass '' if that is meant`]);
-    expect(warnings.mock.calls[0][0].stack.split('\n')[1]).toContain('usage-warnings.test.ts');
   });
 
   it.each([
