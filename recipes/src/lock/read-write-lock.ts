@@ -50,7 +50,7 @@ export class InterProcessReadWriteLock {
   readonly readLock: FairLock;
   /**
    * The exclusive lock. A reader that asks for it waits for itself, unless it is recognized as for re-entering: then it
-   * gets {@link LockUpgradeError}. With `recommended`, that takes `{ owner }`.
+   * gets {@link LockUpgradeError}. With `reentrant: false`, that takes `{ owner }`.
    */
   readonly writeLock: FairLock;
   readonly #client: CuratorFramework;

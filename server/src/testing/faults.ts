@@ -1,5 +1,5 @@
 import { ErrorCode, type ErrorCodeName, JuteReader, MarshallingError, OpCode, operations } from 'zookeeper-protocol-ts';
-import { OFFERS_PATH, readReplyLimit, shareClasses } from 'zookeeper-protocol-ts/internal';
+import { LEASES_PATH, OFFERS_PATH, readReplyLimit, shareClasses } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../config/config.ts';
 import { checkOptions } from '../node/unknown-options.ts';
 
@@ -31,7 +31,7 @@ export interface TestingRequests {
 }
 
 /** Our client reads these by itself. That must not use up a fault that is meant for the program's own reads. */
-const QUESTIONS: readonly string[] = ['/keeper/api_version', OFFERS_PATH];
+const QUESTIONS: readonly string[] = ['/keeper/api_version', LEASES_PATH, OFFERS_PATH];
 
 const REQUEST_OPTIONS = new Set<keyof TestingRequests>(['path']);
 

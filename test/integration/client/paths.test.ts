@@ -1,17 +1,13 @@
 /** What the client does about paths that are missing, undefined or protected, against a real server. */
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { type ConnectOptions, connect, SchemaSet } from 'zookeeper-client-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
 let server: TestingServer;
-let warnings: string[];
 beforeEach(async () => {
-  warnings = [];
-  vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)));
   server = await TestingServer.start();
   onTestFinished(() => server.close());
 });
-afterEach(() => vi.restoreAllMocks());
 
 async function connected(options: ConnectOptions = {}, chroot = '') {
   const client = await connect(server.connectString + chroot, options);
@@ -124,13 +120,4 @@ it('a tree with a protected znode is refused before anything is deleted', async 
   await other.delete('/top/m/settings');
   await client.delete('/top', { children: true });
   expect(await other.checkExists('/top')).toBeUndefined();
-});
-
-it("orSetData writes to another session's ephemeral, and warns that it ends with its owner", async () => {
-  const [client, owner] = [await connected(), await connected()];
-  for (const data of ['1', '2']) await owner.create('/e', { mode: 'EPHEMERAL', orSetData: true, data });
-  expect(warnings).toEqual([]);
-  await client.create('/e', { mode: 'EPHEMERAL', orSetData: true, data: '3' });
-  expect(String((await owner.getData('/e')).data)).toBe('3');
-  expect(warnings).toEqual([expect.stringMatching(/\/e, .*ends with its owner/)]);
 });

@@ -146,6 +146,8 @@ it('an outage shows as a disconnected client and an election without a leader; a
   expect(await both()).toEqual(['0', '{path="/master"} 1']);
   server.stop();
   await server.clock.settle();
+  expect(await both()).toEqual(['1', '{path="/master"} 1']);
+  await server.clock.advance(client.zookeeper.sessionTimeoutMs * 0.7);
   expect(await both()).toEqual(['1', '{path="/master"} 0']);
   await Promise.all([client.close(), server.clock.advance(20_000)]);
   now.mockReturnValue(60_000);

@@ -1,6 +1,6 @@
 /** How an ensemble gets its leader when all servers start together, and when the leader stops in order. */
 import { describe, expect, it } from 'vitest';
-import { CuratorFramework, RetryForever, ZooKeeper } from 'zookeeper-client-ts';
+import { CuratorFramework, hasCode, RetryForever, ZooKeeper } from 'zookeeper-client-ts';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { World } from '../../support/simulator/world.ts';
 import { likeApache, MixedEnsemble } from './versions.fixture.ts';
@@ -43,8 +43,13 @@ class Stage {
           .build();
         client.start();
         for (;;) {
-          await client.setData().forPath('/', `${i}`);
-          writtenAt.push(world.nowMs);
+          try {
+            await client.setData().forPath('/', `${i}`);
+            writtenAt.push(world.nowMs);
+          } catch (error) {
+            // The end of the leader may leave the outcome of a write unknown.
+            if (!hasCode(error, 'CONNECTION_LOSS')) throw error;
+          }
         }
       });
     }

@@ -98,14 +98,11 @@ describe('a client with the promise', () => {
     expect([held.isHeld(), holder.states]).toEqual([true, ['SUSPENDED', 'RECONNECTED']]);
   });
 
-  it.each([
-    { policy: 'lease', pauseMs: 0 },
-    { policy: 'standard', pauseMs: 1000 },
-  ] as const)('repeats a call $pauseMs ms after its connection broke, under $policy', async ({ policy, pauseMs }) => {
+  it.each(['lease', 'standard'] as const)('repeats a call as soon as it has a connection, under %s', async (policy) => {
     const stage = await new Stage().start();
     const { client, run, name } = await stage.connect(undefined, { connectionStateErrorPolicy: policy });
     stage.world.at(stage.world.nowMs + 0.01, () => stage.world.network.resetConnections(name));
-    expect(await stage.msOf(() => run(() => client.setData('/', 'x')))).toBeCloseTo(pauseMs, -2);
+    expect(await stage.msOf(() => run(() => client.setData('/', 'x')))).toBeCloseTo(0, -2);
   });
 });
 

@@ -119,7 +119,7 @@ describe('recipes', () => {
 });
 
 describe('a client with default options', () => {
-  it('gives up connecting after 15 s, asks for a session of 60 s, and gives up a call after about a minute', async () => {
+  it('gives up connecting after 15 s, asks for a session of 40 s, and gives up a call after about a minute', async () => {
     const run = await connected();
     const { clientPorts: ports } = run.world.spawn('c3', { usesPromises: true });
     const secondsToFail = async (call: () => Promise<unknown>) => {
@@ -131,7 +131,7 @@ describe('a client with default options', () => {
     expect(await secondsToFail(() => connect('s2:2181', { ports }))).toBe(15);
     startServer(host, { zooCfg: ['tickTime=5000'] });
     const client = await run.perform(() => connect('s2:2181', { ports }));
-    expect(client.zookeeper.sessionTimeoutMs).toBe(60_000);
+    expect(client.zookeeper.sessionTimeoutMs).toBe(40_000);
     run.world.kill(host);
     await run.perform(() => client.waitForState('SUSPENDED'));
     expect(await secondsToFail(() => client.getData('/'))).toSatisfy(

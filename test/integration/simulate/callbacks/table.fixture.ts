@@ -13,7 +13,7 @@ export const WITHOUT_ROW: Record<string, RegExp> = {
     /^(Consumable|ConsumableQueue|FollowUpQueue|Held|InterProcessLock|QueueMessage)\./,
   'ownedKeys$ takes the handle of shards, which it has got from us': /^ShardsHandle\.(?!on\()/,
   'it is a part of our own that a constructor or a deprecated export shows':
-    /^(Add|AnyFunction|Attempt)$|^(Arithmetic|CallTerms|Caller|FairLockOptions|Grant|NamingOptions|OperationScope|PendingAdd|ServiceCacheParts)\.|^(\w+Builder|EventSource|onAbort|startLimit)\b|^SharedCountReader\.on\(/,
+    /^(Add|AnyFunction|Attempt)$|^(Arithmetic|CallTerms|Caller|FairLockOptions|Grant|NamingOptions|OperationScope|PendingAdd|RetryingCaller|ServiceCacheParts)\.|^(\w+Builder|EventSource|onAbort|startLimit)\b|^SharedCountReader\.on\(/,
   'once and addListener call on, whose events have their rows': /^ListenerOf$|^Listenable\.on\(/,
   'it is called as a logger': /^(pinoLogger|winstonLogger)\(/,
   'the program calls it itself': /^SpanMessage\.runInContext\(/,
