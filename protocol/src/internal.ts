@@ -4,6 +4,7 @@ export { Asn1Value } from './asn1.ts';
 export { shareClasses } from './copies.ts';
 export { sequence } from './der.ts';
 export { emitWarning, surviveFailedOutput } from './failed-output.ts';
+export { FOLDER_SESSION_TIMEOUT_MS } from './folder-timeout.ts';
 export { toJson, withJson } from './json.ts';
 export { HISTORY_LOST, LEASES_PATH, NOTHING_MORE_APPLIED } from './lease-promise.ts';
 export { BEYOND_LIMIT, limitedMultiRequest, NO_ROOM, readReplyLimit } from './operations/limited-multi-read.ts';

@@ -10,6 +10,7 @@
  * | `turn`       | held by the process that starts a host                                                          |
  * | `host`       | names that process, for messages                                                                |
  * | `id`         | random text, which tells this data from later data at the same path                             |
+ * | `inode`      | the number of this folder's inode, which tells it from a copy                                   |
  *
  * An address is a Unix socket. On Windows, it is a file with the random name of a pipe.
  *
@@ -27,7 +28,7 @@ import { patiently } from './held-files.ts';
 import { withShortPath } from './short-path.ts';
 
 type SessionName = `${'session' | 'absent'}-${string}`;
-export type RunName = 'server' | 'turn' | 'host' | 'id' | SessionName;
+export type RunName = 'server' | 'turn' | 'host' | 'id' | 'inode' | SessionName;
 
 export const toSessionName = (kind: 'session' | 'absent', id: SessionId): SessionName => `${kind}-${id.toString(16)}`;
 

@@ -1,4 +1,5 @@
 import { makeZxid, OpCode, type SessionId, type Zxid } from 'zookeeper-protocol-ts';
+import { FOLDER_SESSION_TIMEOUT_MS } from 'zookeeper-protocol-ts/internal';
 import type { ServerMetrics } from '../admin/metrics.ts';
 import type { ServerStatistics } from '../admin/server-statistics.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -278,7 +279,9 @@ function trackerOf({ role, config, clock, database }: ServingOptions, allObeyLea
   const servesUntil = now + ticks * config.tickTimeMs * CLOCK_RATIO_MAX;
   const formerReign = { reportedAt: Number.NEGATIVE_INFINITY, servesUntil, isFinal: true };
   for (const [sessionId, timeoutMs] of database.sessions) {
-    tracker.add(sessionId, timeoutMs, now);
+    // The data was a shared folder's. Its processes have ended, and this server can't see that.
+    const isOfFolder = timeoutMs === FOLDER_SESSION_TIMEOUT_MS && config.maxSessionTimeoutMs < timeoutMs;
+    tracker.add(sessionId, isOfFolder ? config.maxSessionTimeoutMs : timeoutMs, now);
     if (role === 'leader') tracker.addHost(sessionId, formerReign, now);
   }
   return tracker;

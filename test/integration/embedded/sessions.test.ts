@@ -1,8 +1,9 @@
 /** What happens to the sessions of a folder when their processes, or the host, end or freeze. */
-import { readdirSync, readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, it } from 'vitest';
+import { ZooKeeperServer } from 'zookeeper-server-ts';
 import { isSkipped } from '../../support/process/needed-programs.fixture.ts';
 import { eventually } from '../../support/process/program.fixture.ts';
 import { connecting, HOLDING, heldAt, usePlaces, WITHOUT_IMPORT } from './folder.fixture.ts';
@@ -37,6 +38,21 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       await holder.stop('SIGKILL');
       await waiter.prints('holds');
       test.expect(host.stderr + holder.stderr + waiter.stderr).toBe('');
+    });
+
+    it('frees the lock of a killed process in a copy that has no sockets', long, async (test) => {
+      const [original, copy] = [newPlace(test), newPlace(test)];
+      await (await original.startUntil('holds', connecting() + HOLDING)).stop('SIGKILL');
+      cpSync(original.data, copy.data, { recursive: true, filter: (path) => !statSync(path).isSocket() });
+      await copy.startUntil('holds', connecting() + HOLDING);
+    });
+
+    it('frees the lock of a killed process within the timeout of a server that takes its data', long, async (test) => {
+      const { data, startUntil } = newPlace(test);
+      await (await startUntil('holds', connecting() + HOLDING)).stop('SIGKILL');
+      const settings = { dataDir: data, clientPort: 0, clientPortAddress: '127.0.0.1', tickTimeMs: 200 };
+      await using server = await ZooKeeperServer.start(settings);
+      await startUntil('holds', connecting(undefined, `'127.0.0.1:${server.address.port}'`) + HOLDING);
     });
 
     const ENDS = {

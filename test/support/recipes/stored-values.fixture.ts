@@ -6,6 +6,7 @@ import {
   DistributedAtomicValue,
   json,
   model,
+  PersistentNode,
   SharedCount,
   SharedValue,
   string,
@@ -53,6 +54,12 @@ export const STORES: Record<string, Store> = {
   'setValue, and then an empty text': sharing('', (value) => value.setValue('new').then(() => value.setValue(''))),
   trySetValue: sharing('new', (value) => value.trySetValue(value.getVersionedValue(), 'new')),
   "a shared value's update": sharing('new', (value) => value.update(() => 'new')),
+  'a node that is kept': async (client, path) => {
+    const options = { mode: 'PERSISTENT', keepOnClose: true, serializer: string, data: 'new' } as const;
+    await using node = new PersistentNode(client, path, options).start();
+    await node.waitForInitialCreate();
+    return Buffer.from('new');
+  },
   "a model's set": modelling((znode) => znode.set(5)),
   "a model's set with a version": modelling((znode) => znode.set(5, { version: 0 })),
   "a model's create": modelling((znode) => znode.create(5)),

@@ -100,7 +100,7 @@ const machine = [
 const layers: Record<PackageName, readonly string[]> = {
   protocol: [
     'names-by-number version',
-    'copies der create-mode error-code failed-output ids json lease-promise op-code printable process-hold similar-names text thrown watch-event',
+    'copies der create-mode error-code folder-timeout failed-output ids json lease-promise op-code printable process-hold similar-names text thrown watch-event',
     'marshalling-error path properties sasl test-time',
     'asn1 jute',
     'codec framing',

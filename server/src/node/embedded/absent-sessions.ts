@@ -1,10 +1,10 @@
 /**
  * Ends the sessions of a folder whose clients will not come back. `protocol/src/folder/run-folder.ts` lists the files.
  *
- * What must always hold: a session ends here only if its sign is there and refuses connections, or if no host has had a
- * connection of it for its whole timeout. A closed connection proves nothing.
+ * What must always hold: a session ends here only if its sign is there and refuses connections, if no host has had a
+ * connection of it for its whole timeout, or if it has no sign in a copy of its folder. A closed connection proves nothing.
  */
-import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SessionId } from 'zookeeper-protocol-ts';
 import { type RunFolder, sessionOf, toSessionName } from 'zookeeper-protocol-ts/folder/internal';
@@ -34,8 +34,25 @@ export class AbsentSessions {
   async takeOver(): Promise<void> {
     const ids = [...this.#server.database.sessions.keys()];
     for (const id of ids) this.#absentSince.set(id, this.#markAbsent(id));
+    if (this.#isCopy()) for (const id of ids) if (!this.#isShown(id)) this.#server.expireSession(id);
     await Promise.all(ids.map((id) => this.#follow(id)));
     this.look();
+  }
+
+  /** Tools such as `tar` leave sockets out. So no sign in a copy would show that its process has died. */
+  #isCopy(): boolean {
+    try {
+      const [noted, inode] = [this.#run.read('inode'), `${statSync(this.#run.path, { bigint: true }).ino}`];
+      if (noted !== inode) writeFileSync(this.#run.pathOf('inode'), inode);
+      return Boolean(noted) && noted !== inode;
+    } catch {
+      // As on a full disk. The sessions then wait for their timeouts.
+      return false;
+    }
+  }
+
+  #isShown(id: SessionId): boolean {
+    return existsSync(this.#run.pathOf(toSessionName('session', id)));
   }
 
   /** Each host gives a session its whole timeout again. Under short-lived hosts, only this file lets it expire. */
@@ -92,11 +109,9 @@ export class AbsentSessions {
   async #follow(id: SessionId): Promise<void> {
     this.#unclear.delete(id);
     if (this.#followed.has(id) || this.#isClosed || !this.#server.database.sessions.has(id)) return;
-    const name = toSessionName('session', id);
-    const isShown = (): boolean => existsSync(this.#run.pathOf(name));
-    if (!isShown()) return;
+    if (!this.#isShown(id)) return;
     this.#followed.set(id, () => undefined);
-    const found = await this.#run.probe(name).catch(() => 'busy' as const);
+    const found = await this.#run.probe(toSessionName('session', id)).catch(() => 'busy' as const);
     if (typeof found !== 'string') {
       this.#followed.set(id, () => found.destroy());
       found.once('close', () => this.#followed.delete(id) && this.#follow(id));
@@ -106,7 +121,7 @@ export class AbsentSessions {
     this.#followed.delete(id);
     if (found === 'busy') this.#unclear.add(id);
     // A session that is to outlast its process removes the sign before it closes it.
-    else if (isShown()) this.#server.expireSession(id);
+    else if (this.#isShown(id)) this.#server.expireSession(id);
   }
 
   #removeFile(name: string): void {
