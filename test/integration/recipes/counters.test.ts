@@ -410,7 +410,7 @@ describe('SharedValue and SharedCount', () => {
     const [a, b] = [await newClient(), await newClient()];
     await using first = await new SharedCount(a, '/shared/limit', 10).start();
     await using second = new SharedCount(b, '/shared/limit', 20);
-    expect(second.getCount()).toBe(20);
+    expect(() => second.getCount()).toThrow('nobody has started it');
     await second.start();
     expect([first.getCount(), second.getCount()]).toEqual([10, 10]);
     const told: number[] = [];
