@@ -1,6 +1,6 @@
 /** An ensemble with a client that keeps writing, and the faults of disks and machines that it must outlast. */
 import { expect } from 'vitest';
-import { CuratorFramework, RetryForever } from 'zookeeper-client-ts';
+import { CuratorFramework, hasCode, RetryForever } from 'zookeeper-client-ts';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { Installation, TICK_MS, treeOf } from '../ensemble/volumes.fixture.ts';
 
@@ -52,8 +52,13 @@ export class Hardship {
     let client: CuratorFramework;
     const write = async () => {
       const sentAt = world.nowMs;
-      written.push(await client.create('/paid-', { mode: 'PERSISTENT_SEQUENTIAL' }));
-      this.#sentAt = sentAt;
+      try {
+        written.push(await client.create('/paid-', { mode: 'PERSISTENT_SEQUENTIAL' }));
+        this.#sentAt = sentAt;
+      } catch (error) {
+        // Only confirmed writes count.
+        if (!hasCode(error, 'CONNECTION_LOSS')) throw error;
+      }
       world.at(world.nowMs + this.between(0, TICK_MS), () => process.clock.soon(write));
     };
     process.clock.soon(() => {
