@@ -32,7 +32,6 @@ const uses = {
       const takeLeadership = () => new Promise(resolve);
       new r.LeaderSelector(client, '/r', { takeLeadership }, { id: 'me' }).start();
     }),
-  DistributedBarrier: (r, client) => new r.DistributedBarrier(client, '/r').setBarrier(),
   DistributedDoubleBarrier: (r, client) => new r.DistributedDoubleBarrier(client, '/r', 1).enter(),
   DistributedAtomicLong: (r, client) => new r.DistributedAtomicLong(client, '/r').add(258n),
   DistributedAtomicInteger: (r, client) => new r.DistributedAtomicInteger(client, '/r').add(258),
@@ -71,6 +70,13 @@ describe('what a recipe writes is what it wrote', () => {
   it.each(Object.entries(uses))('%s', async (_, use) => {
     const [was, is] = await treesOf(use);
     expect(is).toEqual(was);
+  });
+
+  // A step of the changelog: without default data, today's barrier stores `set`.
+  it('DistributedBarrier', async () => {
+    const use = (r, client) => new r.DistributedBarrier(client, '/r').setBarrier();
+    const [was, is] = await treesOf(use, { defaultData: 'set' });
+    expect([is, (await treesOf(use))[1]]).toEqual([was, was]);
   });
 
   const locks = Object.entries(uses).filter(([name]) => name.startsWith('InterProcess'));

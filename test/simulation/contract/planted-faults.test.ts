@@ -24,7 +24,11 @@ async function problems(situation: string, call: object): Promise<string> {
 it.each([
   ['resolved to 1', 'nothing', { call: async () => 1 }],
   ['resolved before its turn', 'nothing, while it waits', { kind: wait, waitsFor: heldByOther }],
-  ['did not settle in time', 'timeoutMs, a silent server', { call: (client) => read(client) }],
+  [
+    'did not settle in time',
+    'timeoutMs, a silent server',
+    { call: (client) => read(client).then(() => new Promise((wake) => client.clock.after(2_000, wake))) },
+  ],
   [
     'timed out early',
     'timeoutMs, offline before the call',

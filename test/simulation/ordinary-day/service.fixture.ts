@@ -3,6 +3,7 @@
  * ownerships, attempts and waits to the checks of harm. They also check that nobody holds beside another, that tokens
  * rise, and that nothing is lost.
  */
+import { hasCode, type Stat } from 'zookeeper-client-ts';
 import {
   DistributedQueue,
   InterProcessMutex,
@@ -137,7 +138,13 @@ export class Service {
     };
     follow().catch((error: unknown) => day.violation(`the watch of ${name} throws ${error}`));
     while (day.isWorking) {
-      const { version } = await this.#call(instance, 'setData', client.setData('/config', name));
+      // Beside other writers, the znode may not show whether a write without a reply was applied.
+      const write = (): Promise<Stat> =>
+        client.setData('/config', name).catch((error) => {
+          if (!hasCode(error, 'CONNECTION_LOSS')) throw error;
+          return write();
+        });
+      const { version } = await this.#call(instance, 'setData', write());
       this.#version = Math.max(this.#version, version);
       await instance.pause(WRITE_MS);
     }

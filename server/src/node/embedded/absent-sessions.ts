@@ -1,8 +1,8 @@
 /**
  * Ends the sessions of a folder whose clients will not come back. `protocol/src/folder/run-folder.ts` lists the files.
  *
- * What must always hold: a session ends here only if its sign is there and refuses connections, if no host has had a
- * connection of it for its whole timeout, or if it has no sign in a copy of its folder. A closed connection proves nothing.
+ * What must always hold: a session ends here only if its sign is there and refuses connections, or if no host has had a
+ * connection of it for its whole timeout. In a copy of its folder, it gets 40 s at most. A closed connection proves nothing.
  */
 import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,6 +13,9 @@ import type { Server } from '../../server.ts';
 
 /** All processes of a machine share this clock, and nobody sets it. */
 const machineMs = (): Millis => Number(process.hrtime.bigint() / 1_000_000n);
+
+/** The usual timeout on a server. Only a program that has the session's password can resume it in a copy. */
+const IN_COPY_MS: Millis = 40_000;
 
 export class AbsentSessions {
   readonly #run: RunFolder;
@@ -33,8 +36,9 @@ export class AbsentSessions {
   /** Must be done before the first client gets in. A script that only tries a lock would otherwise meet its dead holder. */
   async takeOver(): Promise<void> {
     const ids = [...this.#server.database.sessions.keys()];
-    for (const id of ids) this.#absentSince.set(id, this.#markAbsent(id));
-    if (this.#isCopy()) for (const id of ids) if (!this.#isShown(id)) this.#server.expireSession(id);
+    const isCopy = this.#isCopy();
+    for (const [id, timeoutMs] of this.#server.database.sessions)
+      this.#absentSince.set(id, this.#markAbsent(id, isCopy ? Math.max(0, timeoutMs - IN_COPY_MS) : 0));
     await Promise.all(ids.map((id) => this.#follow(id)));
     this.look();
   }
@@ -55,11 +59,14 @@ export class AbsentSessions {
     return existsSync(this.#run.pathOf(toSessionName('session', id)));
   }
 
-  /** Each host gives a session its whole timeout again. Under short-lived hosts, only this file lets it expire. */
-  #markAbsent(id: SessionId): Millis {
-    const [name, now] = [toSessionName('absent', id), machineMs()];
+  /**
+   * Each host gives a session its whole timeout again. Under short-lived hosts, only this file lets it expire.
+   * @param spentMs how much of its timeout counts as over
+   */
+  #markAbsent(id: SessionId, spentMs: Millis): Millis {
+    const [name, now] = [toSessionName('absent', id), machineMs() - spentMs];
     try {
-      const since = this.#run.read(name);
+      const since = spentMs === 0 && this.#run.read(name);
       if (since) return Number(since);
       writeFileSync(this.#run.pathOf(name), String(now));
     } catch {
