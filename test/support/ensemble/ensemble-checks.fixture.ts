@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { type CuratorFramework, connect, ExponentialBackoffRetry, NodeExistsError } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import { joinPath, operations } from 'zookeeper-protocol-ts';
 import { FileDisk } from '../../../server/src/node/file-disk.ts';
 import { nodeGzip } from '../../../server/src/node/gzip.ts';
@@ -76,12 +76,7 @@ export class Writers implements AsyncDisposable {
   async #write(client: CuratorFramework, prefix: string, dataBytes: number): Promise<void> {
     for (let i = 0; !this.#isStopping; i++) {
       const path = `${prefix}${i}`;
-      try {
-        await client.create(path, { data: Buffer.alloc(dataBytes, i) });
-      } catch (error) {
-        // Its first attempt had been carried out, and was not heard of.
-        if (!(error instanceof NodeExistsError)) throw error;
-      }
+      await client.create(path, { data: Buffer.alloc(dataBytes, i), idempotent: true });
       this.#acknowledged.push(path);
       if (this.#pauseMs > 0) await sleep(this.#pauseMs);
     }
