@@ -91,7 +91,7 @@ describe.skipIf(hasNoBrowser)('the page', () => {
   });
 
   it('shows a schedule with its runs, its leader and its error, also when no instance is up', async () => {
-    const { client, url } = await startAll();
+    const { client, server, url } = await startAll();
     client.on('error', () => undefined);
     const start = (path: string, options: recipes.ScheduleOptions, work: () => unknown = () => undefined) => {
       const stop = recipes.schedule(client, path, options, work);
@@ -112,7 +112,8 @@ describe.skipIf(hasNoBrowser)('the page', () => {
     await shows(card(page, '/shop/sync'), `${MARKUP} at ftp://shop:••••••@host/`);
     await shows(card(page, '/shop/sync'), /Last run failed /);
     await shows(page.locator('.choices'), /^All 3 Schedules 3$/);
-    const stopSecond = start('/shop/report', { ...nightly, id: 'web-2' });
+    const second = kept(await connect(server.connectString));
+    const stopSecond = recipes.schedule(second, '/shop/report', { ...nightly, id: 'web-2' }, () => undefined);
     await shows(report, 'Run by web-1, 1 standing by');
     await checkAccessibility(page, 'schedules');
     await page.getByRole('link', { name: '/shop/report' }).click();
