@@ -213,6 +213,14 @@ describe('a queue that several modules register', () => {
     expect(useFactory).toHaveBeenCalledTimes(1);
   });
 
+  it('fails a lazy module for a wrong option, and leaves the client to the application', async () => {
+    const app = await start({ imports: [forRoot(), feature('mail')] });
+    const wrong = feature('other', registerQueue({ name: 'other', partitions: 0 }));
+    await expect(app.get(LazyModuleLoader).load(() => wrong)).rejects.toThrow('partitions');
+    await sleep(20);
+    expect(await formatOf(app.get('feature'))).toBe('JSON');
+  });
+
   it('takes no options from another application', async () => {
     const shared = feature('mail');
     const both = await Promise.all([
@@ -231,6 +239,7 @@ describe('a queue that several modules register', () => {
     await expect(start({ imports: [...imports, registerQueue({ name: 'two' })] })).rejects.toThrow(
       '/jobs/two by its name only, and other modules give it different options (keepDone, serializer)',
     );
+    await until(() => server.sessions.length === 2);
   });
 
   it('takes equal options for one set', async () => {
@@ -264,6 +273,7 @@ describe('a queue that several modules register', () => {
     class ConfigModule {}
     const withOptions = registerQueueAsync({ name, imports: [ConfigModule], inject: [Config], useFactory: () => TEXT });
     await expect(start({ imports: [forRoot(), withOptions] })).rejects.toThrow('a provider that injects this queue');
+    await until(() => server.sessions.length === 1);
   });
 
   it('does not start, and does not hang, if the options need the queue through ModuleRef', async () => {
@@ -282,6 +292,7 @@ describe('a queue that several modules register', () => {
       useFactory: () => TEXT,
     });
     await expect(start({ imports: [forRoot(), withOptions] })).rejects.toThrow('have not come within 10 s');
+    await until(() => server.sessions.length === 1);
   }, 30_000);
 
   it('does not wait for options that are made for each request', async () => {
@@ -814,7 +825,9 @@ describe('a mistake gets its remedy', () => {
     [
       "BullMQ's defaultJobOptions",
       () =>
-        start({ imports: [forRoot(), CuratorModule.registerQueue(loose({ name: 'mail', defaultJobOptions: {} }))] }),
+        start({
+          imports: [forRoot(), CuratorModule.registerQueue(loose({ name: 'mail', defaultJobOptions: {} }))],
+        }).finally(() => until(() => server.sessions.length === 1)),
       /"defaultJobOptions".*pass attempts/,
     ],
     ["BullMQ's limiter", () => startProcessor({ limiter: {} }), /^Service.process: .*"limiter".*queue.configure/],
