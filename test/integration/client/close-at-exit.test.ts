@@ -25,6 +25,7 @@ async function run(leader: Omit<Leader, 'connectString'>) {
 }
 
 const onSignal = (code: string) => `leadership.signal.addEventListener('abort', () => { ${code} });`;
+const OUTLAST = 'api.closeOnSignals(client, { closeAtExit: false });';
 /** Node's report, and nothing else. */
 const REPORT = /^file:.*\n.*\n.*\n\nError: a bug\n( {4}at .*\n)+\nNode\.js v.*\n$/;
 
@@ -63,13 +64,13 @@ describe.each([
     const setUp = `process.on('exit', () => ${listener});`;
     const [{ code, sessions }, without] = await Promise.all([
       run({ setUp, end }),
-      run({ setUp: `${setUp} undo();`, end }),
+      run({ setUp: setUp + OUTLAST, end }),
     ]);
     expect([code, sessions]).toEqual([without.code, 0]);
   });
 
-  it('nothing happens once it is undone', async () => {
-    expect(await run({ setUp: `${onSignal("say('signal');")} undo();`, end })).toEqual({
+  it('nothing happens with closeAtExit: false', async () => {
+    expect(await run({ setUp: onSignal("say('signal');") + OUTLAST, end })).toEqual({
       code,
       stdout: '',
       stderr,
@@ -86,9 +87,19 @@ it('an error that the program handles ends nothing', async () => {
   expect(await run({ setUp })).toEqual({ code: 4, stdout: '/alive\n', stderr: '', sessions: 0 });
 });
 
-it('closeAtExit: false leaves the session to expire', async () => {
-  const setUp = 'undo(); api.closeOnSignals(client, { closeAtExit: false });';
-  expect(await run({ setUp })).toMatchObject({ code: 1, sessions: 1 });
+it.each([
+  ['has called closeOnSignals', 'api.closeOnSignals(client);', 0],
+  ['has undone closeOnSignals', 'api.closeOnSignals(client)();', 0],
+  ['has read its password, so that another may resume the session', 'client.zookeeper.sessionPassword;', 1],
+])('a program that %s', async (_, setUp, sessions) => {
+  expect(await run({ setUp })).toMatchObject({ code: 1, sessions });
+});
+
+it('a closed client leaves no listener on the process', async () => {
+  const end = `await client.close();
+    say(process.listenerCount('exit') + process.listenerCount('uncaughtExceptionMonitor'));
+    process.exit();`;
+  expect(await run({ end })).toMatchObject({ stdout: '0\n' });
 });
 
 it.each([
@@ -98,7 +109,6 @@ it.each([
   const { server, connectString } = await start();
   const program = `import('${library}').then(async (api) => {
     const client = await api.connect('${connectString}', { sessionTimeoutMs: 60000 });
-    api.closeOnSignals(client);
     await client.create('/thread', { mode: 'EPHEMERAL' });
     ${end}
   });`;
@@ -114,7 +124,6 @@ it.each([
 it('all of a dozen clients say goodbye, after all their signals', async () => {
   const setUp = `for (let count = 0; count < 11; count++) {
     const other = await api.connect(client.zookeeper.connectString);
-    api.closeOnSignals(other);
     const { signal } = await new api.InterProcessMutex(other.usingNamespace('n' + count), '/lock').acquire();
     signal.addEventListener('abort', () => say('signal'));
   }`;
@@ -187,8 +196,7 @@ describe.each([
     const end = "client.on('state', () => process.exit()); await client.create('/cut');";
     const leader = await startLeader({ connectString, options, end });
     proxy.cutAfter('request', 1);
-    const stderr = 'zookeeper:framework lost the leadership /leader: the connection to the servers is gone\n';
-    expect([await leader.end(), server.sessions]).toEqual([{ ...SILENT, stderr }, []]);
+    expect([await leader.end(), server.sessions]).toEqual([SILENT, []]);
   });
 });
 

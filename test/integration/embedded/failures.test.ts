@@ -24,7 +24,8 @@ const asUser = (id: number) => `process.setgid(${id}); process.setuid(${id});\n`
 /** Only a rejection at once ends such a program within a test's time. */
 const CONNECT = connecting('{ timeoutMs: 3_600_000 }');
 const HEARING = "client.on('error', (error) => console.log('heard ' + error.code + ': ' + error.message));\n";
-const WRITES = `${CONNECT} for (let n = 0; n < 50; n++) await client.create('/n' + n); process.exit();`;
+/** A session whose password was read is not closed at the exit, so the last write is that of `/n49`. */
+const WRITES = `${CONNECT} client.zookeeper.sessionPassword; for (let n = 0; n < 50; n++) await client.create('/n' + n); process.exit();`;
 
 describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'they need signals' : undefined))(
   'a folder',

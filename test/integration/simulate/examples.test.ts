@@ -248,7 +248,7 @@ it('the mail service ends every job, and its producers print the results', LONG,
     expect(await client.getChildren('/jobs/mail/workers')).toEqual([]);
 
     // An outage that ends after the grace, but before the session, interrupts a long job. That counts no crash.
-    const slow = start('slow', { env: { WORK_MS: String(SESSION_TIMEOUT_MS) } });
+    const slow = start('slow', { env: { WORK_MS: String(0.7 * SESSION_TIMEOUT_MS) } });
     await add('slow@example.org', 0);
     await world.eventually('the long job begins', () => slow.output.length > 0, RECOVERY_MS);
     await slow.cutOff(0.7 * SESSION_TIMEOUT_MS);

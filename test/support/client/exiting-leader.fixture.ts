@@ -1,4 +1,4 @@
-/** A leader that uses `closeOnSignals`, as a process that ends on command. It runs the joined package of `npm run build`. */
+/** A leader, as a process that ends on command. It runs the joined package of `npm run build`. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { onTestFinished } from 'vitest';
@@ -9,7 +9,7 @@ export interface Leader {
   readonly connectString: string;
   /** Code for the options of `connect`. */
   readonly options?: string;
-  /** Code that runs once it leads. It sees `api`, `client`, `leadership`, `undo` and `say`, which prints at once. */
+  /** Code that runs once it leads. It sees `api`, `client`, `leadership` and `say`, which prints at once. */
   readonly setUp?: string;
   /** Code that ends the process. An uncaught error by default. */
   readonly end?: string;
@@ -30,7 +30,6 @@ export async function startLeader({ connectString, options = '{}', setUp = '', e
     import * as api from '${library}';
     const say = (line) => writeSync(1, line + '\\n');
     const client = await api.connect('${connectString}', { sessionTimeoutMs: 60000, ...${options} });
-    const undo = api.closeOnSignals(client);
     const leadership = await new api.LeaderLatch(client, '/leader').start().leadership();
     ${setUp}
     process.once('message', async () => { ${end} });
