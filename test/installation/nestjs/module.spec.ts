@@ -112,7 +112,7 @@ function gate() {
 }
 
 describe('the client', () => {
-  it('has the recommended options, unless the application has others', async () => {
+  it('has the default options, unless the application has others', async () => {
     const timeoutOf = async (options: Partial<CuratorModuleOptions>) =>
       (await start({ imports: [forRoot(options)] })).get(CuratorFramework).zookeeper.sessionTimeoutMs;
     expect(await timeoutOf({})).toBe(16_000);

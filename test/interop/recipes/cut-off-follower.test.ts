@@ -25,7 +25,8 @@ const CUTS = Number(process.env.CUTS ?? 3);
 const TICK_MS = 2_000;
 /** The control: it is so short that every cut gives two holders. */
 const TOO_SHORT_MS = 8_000;
-const TIMEOUTS_MS = [TOO_SHORT_MS, 11_000, 13_000, 15_000, recommended.sessionTimeoutMs];
+const LONG_ENOUGH_MS = 16_000;
+const TIMEOUTS_MS = [TOO_SHORT_MS, 11_000, 13_000, 15_000, LONG_ENOUGH_MS];
 /** For each cut and timeout. They only ping, each in another phase. */
 const IDLE_HOLDERS = 20;
 const BUSY_HOLDERS = 2;
@@ -43,7 +44,7 @@ interface Holder {
 let locks = 0;
 
 async function hold(follower: EnsembleMember, rival: CuratorFramework, timeoutMs: number, index: number) {
-  const client = await connect(follower.connectString, { sessionTimeoutMs: timeoutMs, logger });
+  const client = await connect(follower.connectString, { sessionTimeoutMs: timeoutMs, proveLease: false, logger });
   onTestFinished(() => client.close());
   expect(client.zookeeper.sessionTimeoutMs).toBe(timeoutMs);
   const { overlapMs } = await contest(`/lock-${++locks}`, { holder: client, rival });
@@ -81,45 +82,48 @@ async function cutBeforePing(relay: TcpProxy, holders: readonly Holder[]): Promi
   relay.silence();
 }
 
-it.skipIf(missing !== undefined)('the recommended session gives no second holder, and a short one does', async () => {
-  const { ensemble, leader, links } = await startRelayedEnsemble({
-    runners: [java, java, java],
-    settings: [`tickTime=${TICK_MS}`, 'initLimit=10', 'syncLimit=5'],
-  });
-  await using rival = await connect(leader.connectString, { logger });
-  // With writes, the follower hears from the leader until the very moment of the cut.
-  await rival.create('/written');
-  void keepBusy(rival, () => rival.setData('/written', ''));
-
-  const trials: { timeoutMs: number; isBusy: boolean; overlapMs: number }[] = [];
-  for (let cut = 0; cut < CUTS; cut++) {
-    const { follower, relay } = links[cut % links.length] ?? expect.unreachable();
-    const holders = await Promise.all(
-      TIMEOUTS_MS.flatMap((timeoutMs) =>
-        Array.from({ length: IDLE_HOLDERS + BUSY_HOLDERS }, (_, index) => hold(follower, rival, timeoutMs, index)),
-      ),
-    );
-    // Which half of a tick is worse depends on the timeout.
-    await alignPings(leader, cut + 1);
-    await cutBeforePing(relay, holders);
-    for (const { timeoutMs, phase, overlapMs } of holders)
-      trials.push({ timeoutMs, isBusy: phase === undefined, overlapMs: await overlapMs });
-    relay.heal();
-    relay.reset();
-    await Promise.all([ensemble.untilServing(), ...holders.map(({ client }) => client.close())]);
-  }
-
-  const overlapsOf = (timeoutMs: number, kinds = [false, true]) =>
-    trials
-      .filter((trial) => trial.timeoutMs === timeoutMs && kinds.includes(trial.isBusy))
-      .map((trial) => trial.overlapMs);
-  for (const timeoutMs of TIMEOUTS_MS) {
-    const [idle, busy] = [false, true].map((isBusy) => {
-      const all = overlapsOf(timeoutMs, [isBusy]);
-      return `${all.filter((ms) => ms > 0).length} of ${all.length}, at most ${Math.round(Math.max(...all))} ms`;
+it.skipIf(missing !== undefined)(
+  'without a proof, a long session gives no second holder, and a short one does',
+  async () => {
+    const { ensemble, leader, links } = await startRelayedEnsemble({
+      runners: [java, java, java],
+      settings: [`tickTime=${TICK_MS}`, 'initLimit=10', 'syncLimit=5'],
     });
-    console.log(`two holders with a session of ${timeoutMs} ms: idle ${idle}; busy ${busy}`);
-  }
-  expect(Math.max(...overlapsOf(TOO_SHORT_MS))).toBeGreaterThan(0);
-  expect(Math.max(...overlapsOf(recommended.sessionTimeoutMs))).toBeLessThan(0);
-});
+    await using rival = await connect(leader.connectString, { logger });
+    // With writes, the follower hears from the leader until the very moment of the cut.
+    await rival.create('/written');
+    void keepBusy(rival, () => rival.setData('/written', ''));
+
+    const trials: { timeoutMs: number; isBusy: boolean; overlapMs: number }[] = [];
+    for (let cut = 0; cut < CUTS; cut++) {
+      const { follower, relay } = links[cut % links.length] ?? expect.unreachable();
+      const holders = await Promise.all(
+        TIMEOUTS_MS.flatMap((timeoutMs) =>
+          Array.from({ length: IDLE_HOLDERS + BUSY_HOLDERS }, (_, index) => hold(follower, rival, timeoutMs, index)),
+        ),
+      );
+      // Which half of a tick is worse depends on the timeout.
+      await alignPings(leader, cut + 1);
+      await cutBeforePing(relay, holders);
+      for (const { timeoutMs, phase, overlapMs } of holders)
+        trials.push({ timeoutMs, isBusy: phase === undefined, overlapMs: await overlapMs });
+      relay.heal();
+      relay.reset();
+      await Promise.all([ensemble.untilServing(), ...holders.map(({ client }) => client.close())]);
+    }
+
+    const overlapsOf = (timeoutMs: number, kinds = [false, true]) =>
+      trials
+        .filter((trial) => trial.timeoutMs === timeoutMs && kinds.includes(trial.isBusy))
+        .map((trial) => trial.overlapMs);
+    for (const timeoutMs of TIMEOUTS_MS) {
+      const [idle, busy] = [false, true].map((isBusy) => {
+        const all = overlapsOf(timeoutMs, [isBusy]);
+        return `${all.filter((ms) => ms > 0).length} of ${all.length}, at most ${Math.round(Math.max(...all))} ms`;
+      });
+      console.log(`two holders with a session of ${timeoutMs} ms: idle ${idle}; busy ${busy}`);
+    }
+    expect(Math.max(...overlapsOf(TOO_SHORT_MS))).toBeGreaterThan(0);
+    expect(Math.max(...overlapsOf(LONG_ENOUGH_MS))).toBeLessThan(0);
+  },
+);
