@@ -115,8 +115,8 @@ describe('the client', () => {
   it('has the default options, unless the application has others', async () => {
     const timeoutOf = async (options: Partial<CuratorModuleOptions>) =>
       (await start({ imports: [forRoot(options)] })).get(CuratorFramework).zookeeper.sessionTimeoutMs;
-    expect(await timeoutOf({})).toBe(16_000);
-    expect(await timeoutOf({ sessionTimeoutMs: undefined })).toBe(16_000);
+    expect(await timeoutOf({})).toBe(40_000);
+    expect(await timeoutOf({ sessionTimeoutMs: undefined })).toBe(40_000);
     expect(await timeoutOf({ sessionTimeoutMs: 9_000 })).toBe(9_000);
   });
 

@@ -18,7 +18,7 @@ export const tokenIn = (output: string): bigint => BigInt(LEADING.exec(output)?.
 /** The id of the process that hosts `./data`. */
 export const hostIn = (cwd: string): number => hostOf(join(cwd, 'data'));
 
-/** Fails if a hand-over has waited for a session to time out. A new host gives each session its whole 16 s again. */
+/** Fails if a hand-over has waited for a session to time out. A new host gives each session its whole timeout again. */
 export async function expectAtOnce(handOver: () => Promise<unknown>): Promise<void> {
   const began = performance.now();
   await handOver();
