@@ -40,19 +40,19 @@ interface HeartbeatsOptions {
 export class Heartbeats {
   readonly #it: HeartbeatsOptions;
   #notBefore = Number.NEGATIVE_INFINITY;
-  #underWaySince: number | undefined;
+  #isUnderWay = false;
 
   constructor(options: HeartbeatsOptions) {
     this.#it = options;
   }
 
-  /** When the heartbeat without an answer was sent. */
-  get underWaySince(): number | undefined {
-    return this.#underWaySince;
+  /** Whether a heartbeat waits for its answer. */
+  get isUnderWay(): boolean {
+    return this.#isUnderWay;
   }
 
   get dueAt(): number {
-    if (this.#underWaySince !== undefined) return Number.POSITIVE_INFINITY;
+    if (this.#isUnderWay) return Number.POSITIVE_INFINITY;
     const { lease, proof } = this.#it;
     const renewalDueAt = Math.max(proof.renewedAt + AGE_SHARE_MAX * lease.timeoutMs, proof.advancesAt);
     return Math.max(Math.min(renewalDueAt, this.#commitDueAt), this.#notBefore);
@@ -77,7 +77,7 @@ export class Heartbeats {
     const { lease, checked, version } = this.#it;
     const sentAt = lease.now();
     const isCheck = !version.bearsSyncs || sentAt >= this.#commitDueAt;
-    this.#underWaySince = sentAt;
+    this.#isUnderWay = true;
     const path = isCheck ? checked.path : SYSTEM_PATH;
     return {
       opCode: isCheck ? OpCode.multi : OpCode.sync,
@@ -88,7 +88,7 @@ export class Heartbeats {
           ? operations.multi.request.write(writer, [{ type: OpCode.check, request: { path, version: -1 } }])
           : operations.sync.request.write(writer, { path }),
       onReply: (code, body) => {
-        this.#underWaySince = undefined;
+        this.#isUnderWay = false;
         if (code !== ErrorCode.OK) this.#notBefore = sentAt + RETRY_SHARE * lease.timeoutMs;
         else if (isCheck) this.#onChecked(body);
       },

@@ -46,8 +46,6 @@ export class Lease {
   #graceEnd = NEVER;
   /** The latest statement, which may be that of an earlier connection. */
   #wasPromised = false;
-  /** See {@link giveUpAt}. Each answer ends it. */
-  #stuck: { readonly sentAt: number; hasReachedServer: boolean } | undefined;
 
   constructor(options: LeaseOptions) {
     this.#options = options;
@@ -69,15 +67,6 @@ export class Lease {
   /** See `ZooKeeper.leaseEnd`. */
   get end(): number {
     return this.toMonotonic(this.#lastContact + this.timeoutMs);
-  }
-
-  /**
-   * When to give the session up: as a rule at {@link end}. But a heartbeat waits for the leader, while a server without
-   * one would have answered pings until it noticed. If servers are within reach, the session gets that time too.
-   */
-  get giveUpAt(): number {
-    if (!this.#stuck?.hasReachedServer) return this.end;
-    return Math.max(this.end, this.toMonotonic(this.#stuck.sentAt + readTimeoutMs(this.timeoutMs) + this.timeoutMs));
   }
 
   /** -Infinity if no request is confirmed. */
@@ -116,7 +105,6 @@ export class Lease {
   onContact(sentAt: number): void {
     if (sentAt <= this.#lastContact) return;
     this.#lastContact = sentAt;
-    this.#stuck = undefined;
     if (this.#options.promise.state === 'made') this.confirm(sentAt);
   }
 
@@ -134,15 +122,6 @@ export class Lease {
 
   cancelGrace(): void {
     this.#graceEnd = NEVER;
-  }
-
-  /** A connection has ended before the answer to the heartbeat of that time. */
-  onStuck(sentAt: number): void {
-    this.#stuck = { sentAt, hasReachedServer: false };
-  }
-
-  onReachedServer(): void {
-    if (this.#stuck !== undefined) this.#stuck.hasReachedServer = true;
   }
 
   #graceAfter(sentAt: number): number {

@@ -219,7 +219,7 @@ export class LivenessMonitor {
 
   ping(): void {
     // Our servers would answer it ahead of the heartbeat, and so hide that their leader is silent.
-    if (this.#heartbeats.underWaySince !== undefined) return;
+    if (this.#heartbeats.isUnderWay) return;
     this.#lastPinged = this.#it.clock.now();
     this.#it.ping();
   }
@@ -231,8 +231,6 @@ export class LivenessMonitor {
 
   /** The connection has ended. */
   stop(): void {
-    const { underWaySince } = this.#heartbeats;
-    if (underWaySince !== undefined) this.#it.lease.onStuck(underWaySince);
     this.#it.version.stop();
     this.#stopProbe();
   }
@@ -306,7 +304,7 @@ export class LivenessMonitor {
   /** With a grace, only an answered request replaces a ping: writes may wait for a slow disk, and pings don't. */
   #pingAt(): number {
     const { lease, patience } = this.#it;
-    if (this.#heartbeats.underWaySince !== undefined) return Number.POSITIVE_INFINITY;
+    if (this.#heartbeats.isUnderWay) return Number.POSITIVE_INFINITY;
     const marks = this.#needsHeartbeats();
     if (!marks && !this.#hasGrace()) return this.#lastSent + pingAfterMs(lease.timeoutMs);
     const pauseMs = Math.min(patience.pingAfterMs(lease.timeoutMs), (marks ? MARKING_PING_SHARE : 1) * lease.timeoutMs);

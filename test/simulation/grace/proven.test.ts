@@ -275,20 +275,15 @@ describe('on servers without leases,', () => {
     expect([held.isHeld(), holder.client.sessionId]).toEqual([isHeld, held.sessionId]);
   });
 
-  it('a session waits as long for a leader as one without the proof', async () => {
+  it('a session whose heartbeat gets no answer is lost by the end of its lease', async () => {
     const stage = await new Stage().start();
-    const { world, ensemble } = stage;
-    const holders = [await stage.connect(['s1'], { proveLease: false }), await stage.connect(['s1'])];
-    for (const [index, holder] of holders.entries()) await holder.lock(`/lock-${index}`);
+    const holder = await stage.connect(['s1']);
+    await holder.lock();
     stage.freeze('s3');
-    ensemble.kill('s2');
-    const frozenAt = world.nowMs;
-    await world.runUntil(() => holders.some(({ client }) => client.state === 'LOST'));
-    expect(world.nowMs - frozenAt).toBeGreaterThan(TIMEOUT_MS + 5000);
-    expect(holders.map(({ client }) => client.state)).toEqual(['LOST', 'SUSPENDED']);
-    // Its heartbeat has left at most a quarter of the timeout after the freeze.
-    await world.runFor(frozenAt + (1 / 4 + 2 / 3 + 1) * TIMEOUT_MS - world.nowMs);
-    expect(holders[1]?.client.state).toBe('LOST');
+    stage.ensemble.kill('s2');
+    // Pings are answered until the heartbeat leaves, at most a quarter of the timeout after the freeze.
+    await stage.world.runFor((1 / 4 + 1) * TIMEOUT_MS);
+    expect(holder.states).toEqual(['SUSPENDED', 'LOST']);
   });
 
   it('a session without any server in reach is lost at the end of its lease', async () => {
