@@ -24,7 +24,7 @@ const OUR_COMMANDS = [
   'exit',
   'help',
   'jobs path [subcommand]',
-  'lock path [-n] [-w seconds] [-s] [-p] [-E code] [-- command args...]',
+  'lock path [-n] [-w seconds] [-s] [-E code] [-- command args...]',
   'schedule path [subcommand]',
 ];
 
