@@ -130,10 +130,11 @@ describe.skipIf(missing !== undefined)('leader election', () => {
       expect(third.sessionId).not.toBe(first.sessionId);
     });
 
-    it('when its connection breaks and its session survives, it leads again with the same znode', async () => {
+    it('under the standard policy, when its connection breaks, it leads again with the same znode', async () => {
       const path = newPath();
       const network = await startProxy();
-      const { latch } = await newLatch(path, 'a', newClient(network.connectString));
+      const options: FrameworkOptions = { ...OPTIONS, connectionStateErrorPolicy: 'standard' };
+      const { latch } = await newLatch(path, 'a', newClient(network.connectString, options));
       const first = await latch.leadership();
       network.cut();
       await aborted(first);
@@ -266,7 +267,8 @@ describe.skipIf(missing !== undefined)('leader election', () => {
       await untilChildren(a.client, path, 2);
       await killSession(b.client);
       await expect.poll(() => turns, POLL).toEqual(['a', 'b', 'a']);
-      expect(b.leadership()?.signal.reason).toMatchObject({ code: 'OWNERSHIP_LOST' });
+      // It hears of the end with its next connection.
+      await expect.poll(() => b.leadership()?.signal.reason, POLL).toMatchObject({ code: 'OWNERSHIP_LOST' });
       expect(a.selector.hasLeadership).toBe(true);
       expect(b.selector.hasLeadership).toBe(false);
     });

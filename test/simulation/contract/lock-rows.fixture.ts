@@ -258,7 +258,7 @@ const handles = [
           limit: ['OPERATION_TIMEOUT', ...LOST],
           abort: ['aborted', ...LOST],
           clientLimit: ['OPERATION_TIMEOUT', ...LOST],
-          outage: LOST,
+          outage: ['result', ...LOST],
           lostReply: ['result', 'CONNECTION_LOSS', ...LOST],
           expiry: ['CONNECTION_LOSS', ...LOST],
           recipeClosed: LOST,
@@ -305,6 +305,8 @@ const elections = [
       call: (latch, options) => latch.leadership(options).then(ledUntilClosed),
       gives: true,
       waitsFor: ledByOther,
+      // A latch that leads already goes on in an outage.
+      alwaysWaits: true,
     },
     'LeaderLatch.pause': {
       kind: limitedBookkeeping,

@@ -1,7 +1,7 @@
 /** The rows of models and migrations. */
 import { migrate, model, string } from 'zookeeper-recipes-ts';
 import { values$ } from 'zookeeper-recipes-ts/rx';
-import { loop, once, request, subscription, upkeep, wait } from './kinds.fixture.ts';
+import { lookedUp, loop, once, request, subscription, upkeep, wait } from './kinds.fixture.ts';
 import { and, firstFrom, firstOf, PATH, type Row, rowsOf } from './row.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
 
@@ -66,7 +66,7 @@ export const MODEL_ROWS: readonly Row[] = [
     { make: ({ client }) => One.at(client) },
     {
       'TypedZnode.create': {
-        kind: request,
+        kind: lookedUp(request),
         call: (znode, options) => znode.create('xx', options),
         applied: writes,
         opposite: (znode) => znode.delete(),

@@ -3,7 +3,7 @@
  * tests run side by side, each with networks and clients of its own.
  */
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { EventType, KeeperState, NodeExistsError, NoNodeError, type WatchedEvent } from 'zookeeper-client-ts';
+import { ConnectionLossError, EventType, KeeperState, type WatchedEvent } from 'zookeeper-client-ts';
 import { LeaderLatch } from 'zookeeper-recipes-ts';
 import { changes, ENDS_MS, followThrough, Guests, newPath, type OutageServer, POLL } from './outage-guests.fixture.ts';
 
@@ -75,8 +75,7 @@ export function describeNetworkOutages(
           const heard: WatchedEvent[] = [];
           await client.getData(path, { watcher: (event) => heard.push(event) });
           proxy.silence(silent, { onlyPresent: true });
-          // It may be done twice, with the same effect.
-          await client.setData(path, 'written');
+          await client.setData(path, 'written', { idempotent: true });
           await expect.poll(() => changes(heard), POLL).toEqual([EventType.NodeDataChanged]);
           expect(client.sessionId).toBe(sessionId);
           expect(states).toEqual(['SUSPENDED', 'RECONNECTED']);
@@ -205,19 +204,19 @@ export function describeNetworkOutages(
         },
       );
 
-      it.concurrent('a create without protection finds its own znode in the way', async ({ expect }) => {
+      it.concurrent('a create without protection is not refused for its own znode', async ({ expect }) => {
         await using guests = new Guests(server);
         const { client, root, loseNextReply } = await losingTheNextReply(guests);
         loseNextReply();
-        await expect(client.create(`${root}/n`)).rejects.toBeInstanceOf(NodeExistsError);
+        await expect(client.create(`${root}/n`)).rejects.toBeInstanceOf(ConnectionLossError);
       });
 
-      it.concurrent('a delete finds nothing, and quietly does not mind', async ({ expect }) => {
+      it.concurrent('a delete is not refused for its own effect, and quietly does not mind', async ({ expect }) => {
         await using guests = new Guests(server);
         const { client, root, loseNextReply } = await losingTheNextReply(guests);
         for (const name of ['a', 'b']) await client.create(`${root}/${name}`);
         loseNextReply();
-        await expect(client.delete(`${root}/a`)).rejects.toBeInstanceOf(NoNodeError);
+        await expect(client.delete(`${root}/a`)).rejects.toBeInstanceOf(ConnectionLossError);
         loseNextReply();
         await client.delete(`${root}/b`, { quietly: true });
         expect(await client.getChildren(root)).toEqual([]);
@@ -231,12 +230,12 @@ export function describeNetworkOutages(
         expect((await client.getData(root)).stat.version).toBe(1);
       });
 
-      it.concurrent('a transaction is there as a whole, and says that it was there', async ({ expect }) => {
+      it.concurrent('a transaction is there as a whole, and is not refused for that', async ({ expect }) => {
         await using guests = new Guests(server);
         const { client, root, loseNextReply } = await losingTheNextReply(guests);
         loseNextReply();
         const ops = [client.op.create(`${root}/a`), client.op.create(`${root}/b`)];
-        await expect(client.transaction(ops)).rejects.toBeInstanceOf(NodeExistsError);
+        await expect(client.transaction(ops)).rejects.toBeInstanceOf(ConnectionLossError);
         expect((await client.getChildren(root)).sort()).toEqual(['a', 'b']);
       });
 
