@@ -30,7 +30,8 @@ describe.skipIf(missing !== undefined)('members of Apache ZooKeeper', () => {
     expect(await leader.mode()).toBe('leader');
     await using client = await connectThrough(two.connectString);
     await client.create('/services');
-    const registrar = await connectThrough(one.connectString);
+    // With its usual limit, the client would refuse so many ephemerals.
+    const registrar = await connect(one.connectString, { frameBytesMax: 16 * 2 ** 20 });
     for (let first = 0; first < EPHEMERALS; first += 1000) {
       const paths = Array.from({ length: 1000 }, (_, i) => `/services/${'x'.repeat(90)}${first + i}`);
       await registrar.transaction(paths.map((path) => registrar.op.create(path, { mode: 'EPHEMERAL' })));

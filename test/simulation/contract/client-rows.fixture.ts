@@ -477,7 +477,8 @@ const lifetimes = [
         },
         call: async (made, options, stage) => {
           made.client = await connect(SERVER, and(options, stage.options));
-          return made.client.connected;
+          // The connection may break again at once.
+          return made.client.sessionId !== 0n;
         },
         gives: true,
         after: ({ client }) => client?.close(),
