@@ -430,7 +430,8 @@ describe('delivery at-least-once', () => {
     await queue.put('job');
     const message = await takeOne(consumerOf(queue));
     server.dropConnections();
-    await expect.poll(() => message.held?.signal.aborted).toBe(true);
+    await client.waitForState('SUSPENDED');
+    expect(message.held?.signal.aborted).toBe(false);
     await message.ack();
     expect(await childrenOf(client, '/queue')).toEqual([]);
     expect(await childrenOf(client, '/queue-locks')).toEqual([]);

@@ -38,10 +38,10 @@ export async function checkShardsUnderKills(server: Server): Promise<void> {
     const command = [process.execPath, PROGRAM, server.connectString, '/killed/shards', id, ...KEYS, `only ${id}`];
     instances.set(id, await GuardedProcess.start(command, output));
   };
-  /** Waits until each key runs in one of these, all have a share, and each run began after line `since`. */
-  const settled = async (ids: readonly string[], since = 0) => {
+  /** Waits until each key runs in one of these, all have a share. */
+  const settled = async (ids: readonly string[]) => {
     const look = async () => {
-      const latest = new Map((await readLines()).slice(since).map((line) => [`${line.id} ${line.key}`, line]));
+      const latest = new Map((await readLines()).map((line) => [`${line.id} ${line.key}`, line]));
       const runs = [...latest.values()].filter(({ kind, id }) => kind === 'begin' && ids.includes(id));
       const sharing = ids.filter((id) => runs.filter((run) => run.id === id).length >= 5);
       return { keys: runs.map(({ key }) => key).sort(), sharing };
@@ -61,10 +61,11 @@ export async function checkShardsUnderKills(server: Server): Promise<void> {
     killedAt.set('b', (await readLines()).length);
     await settled(['c', 'd']);
     await server.kill();
-    const beforeRestart = (await readLines()).length;
     await server.restart();
-    await settled(['c', 'd'], beforeRestart);
-    await Promise.all(['c', 'd'].map((id) => instances.get(id)?.end('SIGTERM')));
+    // Work outlasts a quick restart. The next instance gets its share only if the others are back.
+    await start('e');
+    await settled(['c', 'd', 'e']);
+    await Promise.all(['c', 'd', 'e'].map((id) => instances.get(id)?.end('SIGTERM')));
     checkRuns(await readLines(), killedAt);
   } finally {
     await Promise.all([...instances.values()].map((instance) => instance.end('SIGKILL')));
