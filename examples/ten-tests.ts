@@ -210,7 +210,7 @@ test('an order is placed once, also when the answer is lost', async () => {
   await using client = await connect(server.connectString);
   await client.create('/orders');
   const fault = server.next('create').loseAnswer();
-  await placeOrder(client, 'two tickets');
+  await assert.doesNotReject(placeOrder(client, 'two tickets'));
   assert.equal(fault.count, 1);
   assert.equal((await client.getChildren('/orders')).length, 1);
 });
