@@ -278,10 +278,11 @@ function trackerOf({ role, config, clock, database }: ServingOptions, allObeyLea
   const ticks = allObeyLeases ? LEASE_TICKS : Math.max(LEASE_TICKS, config.syncLimit);
   const servesUntil = now + ticks * config.tickTimeMs * CLOCK_RATIO_MAX;
   const formerReign = { reportedAt: Number.NEGATIVE_INFINITY, servesUntil, isFinal: true };
-  for (const [sessionId, timeoutMs] of database.sessions) {
+  for (const [sessionId, storedMs] of database.sessions) {
     // The data was a shared folder's. Its processes have ended, and this server can't see that.
-    const isOfFolder = timeoutMs === FOLDER_SESSION_TIMEOUT_MS && config.maxSessionTimeoutMs < timeoutMs;
-    tracker.add(sessionId, isOfFolder ? config.maxSessionTimeoutMs : timeoutMs, now);
+    const isOfFolder = storedMs === FOLDER_SESSION_TIMEOUT_MS;
+    const timeoutMs = isOfFolder ? Math.min(storedMs, config.maxSessionTimeoutMs) : storedMs;
+    tracker.add(sessionId, timeoutMs, now);
     if (role === 'leader') tracker.addHost(sessionId, formerReign, now);
   }
   return tracker;

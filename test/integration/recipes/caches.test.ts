@@ -206,6 +206,8 @@ describe('NodeCache', () => {
     await writer.create('/config', { data: '{"port":1}' });
     await expect.poll(() => ports).toEqual([1]);
     server.dropConnections();
+    // On Keeper, a write that is lost with the connection has no known outcome.
+    await writer.sync('/');
     await writer.setData('/config', '{"port":2}');
     await expect.poll(() => ports).toEqual([1, 2]);
     await server.expireSession(client.sessionId);

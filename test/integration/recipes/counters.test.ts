@@ -479,6 +479,8 @@ describe('SharedValue and SharedCount', () => {
     await expect.poll(() => value.getValue()).toBe('two');
     server.dropConnections();
     await a.blockUntilConnected();
+    // On Keeper, a write that is lost with the connection has no known outcome.
+    await b.sync('/');
     await b.setData('/v', 'three');
     await expect.poll(() => told).toEqual(['two', 'three']);
   });
