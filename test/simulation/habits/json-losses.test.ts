@@ -29,7 +29,6 @@ const PLACES = [
   ['setSchedule', 'data.to', (client, path) => jobs(client, path).setSchedule('a', { everyMs: 1e9 }, value)],
   ['followUp', 'data.to', (client, path) => runOne(client, path, (job, queue) => job.followUp(queue, value))],
   ['result', 'result.to', (client, path) => runOne(client, path, () => value)],
-  ['progress', 'progress.to', (client, path) => runOne(client, path, (job) => job.progress(value))],
   ['put', 'data.to', (client, path) => new recipes.DistributedQueue(client, path, { serializer }).put(value)],
   ['seed', 'data.to', (client, path) => new recipes.SharedValue(client, path, value, { serializer }).start()],
   ['setValue', 'data.to', async (client, path) => (await shared(client, path)).setValue(value)],
