@@ -47,6 +47,13 @@ export class ListenerList<Listener = () => void> {
     return added;
   }
 
+  /** `matches` must not change the list. */
+  some(matches: (listener: Listener) => boolean): boolean {
+    for (let entry = this.#sentinel.next; entry.listener !== undefined; entry = entry.next)
+      if (matches(entry.listener)) return true;
+    return false;
+  }
+
   /** Yields the current listeners, oldest first. Skips any that are removed before their turn. */
   *[Symbol.iterator](): Generator<Listener, void> {
     const entries: ListenerEntry<Listener>[] = [];

@@ -11,7 +11,7 @@
 import type { InjectionToken } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { type CuratorFramework, hasCode, IllegalStateError } from 'zookeeper-client-ts';
-import { announceKill, JOBS_MS, workloadOf } from 'zookeeper-client-ts/internal';
+import { announceKill, SHUTDOWN_MS, workloadOf } from 'zookeeper-client-ts/internal';
 import type { LeaderHandle } from 'zookeeper-recipes-ts';
 import { findDecorated } from './discovery.ts';
 import type { CuratorModuleOptions } from './options.ts';
@@ -53,7 +53,7 @@ export class WorkHooks {
 
   /** It does not wait for locks. The HTTP server still takes requests, so there may never be a moment without one. */
   async onModuleDestroy(): Promise<void> {
-    const { shutdownTimeoutMs: timeoutMs = JOBS_MS } = this.#options;
+    const { shutdownTimeoutMs: timeoutMs = SHUTDOWN_MS } = this.#options;
     const workload = workloadOf(this.#client);
     workload.stopTaking(timeoutMs);
     const resigned = this.#leaders.map((leader) =>
@@ -78,7 +78,6 @@ export class ClientHooks {
 
   /** @param signal if there is one, Nest ends the process with it after this hook */
   async onApplicationShutdown(signal?: string): Promise<void> {
-    await this.#client.drain();
     await this.#client.close();
     if (signal !== undefined) announceKill();
   }

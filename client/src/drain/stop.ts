@@ -12,7 +12,7 @@ import type { Work } from './work.ts';
 const GIVE_UP_MS = 750;
 
 export interface StopStep {
-  readonly kind: 'interrupt' | 'giveUp';
+  readonly kind: 'review' | 'interrupt' | 'giveUp';
   /** By the client's clock. It may be infinite. */
   readonly at: number;
 }
@@ -70,14 +70,11 @@ export class Stop {
   }
 
   #take({ kind }: StopStep): void {
-    if (kind === 'interrupt') {
-      this.#work.interrupt?.();
-      this.review();
-    } else {
-      this.#phase = 'givingUp';
-      this.#timer = this.#clock.after(GIVE_UP_MS, this.end);
-      Promise.resolve(this.#work.giveUp?.()).then(this.end, this.end);
-    }
+    if (kind === 'interrupt') this.#work.interrupt?.();
+    if (kind !== 'giveUp') return this.review();
+    this.#phase = 'givingUp';
+    this.#timer = this.#clock.after(GIVE_UP_MS, this.end);
+    Promise.resolve(this.#work.giveUp?.()).then(this.end, this.end);
   }
 }
 

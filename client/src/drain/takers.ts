@@ -20,15 +20,9 @@ export class Takers {
   #served: Choice | undefined;
   /** The next look at the demands, or the one that is under way. */
   #look: Timer | undefined;
-  #stoppedAt = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-  }
-
-  /** When the last one stopped. */
-  get stoppedAt(): number {
-    return this.#stoppedAt;
   }
 
   /** Returns a function that removes it. */
@@ -51,20 +45,16 @@ export class Takers {
     this.#choose(NONE);
   }
 
-  /**
-   * Until {@link stop}, the consumers of a queue go on while a demand for it is unmet.
-   * @param needsAll asked at each look, if there are consumers. Once it is true, all of them go on.
-   */
-  serve(needsAll: () => boolean): void {
+  /** Until {@link stop}, the consumers of a queue go on while a demand for it is unmet. */
+  serve(): void {
     const look = this.#clock.after(LOOK_MS, async () => {
       const queues = new Set([...this.#all].flatMap(({ queue }) => queue ?? []));
-      if (queues.size > 0 && needsAll()) return this.#choose(() => true);
       const needed = new Set<string>();
       for (const { queue, isUnmet } of this.#demands)
         if (queues.has(queue) && !needed.has(queue) && (await isUnmet())) needed.add(queue);
       if (this.#look !== look) return;
       this.#choose((queue) => needed.has(queue));
-      this.serve(needsAll);
+      this.serve();
     });
     this.#look = look;
   }
@@ -86,10 +76,7 @@ export class Takers {
     for (const taker of this.#all) {
       if (takes(taker, served) === takes(taker, before)) continue;
       if (takes(taker, served)) taker.resumeTaking?.();
-      else {
-        this.#stoppedAt = this.#clock.now();
-        taker.stopTaking();
-      }
+      else taker.stopTaking();
     }
   }
 }

@@ -35,6 +35,9 @@ export const newFate = (): Fate => ({ wasResent: false });
 /** The options for a write that may be applied twice, and whose caller accepts a refusal that its first attempt has caused. */
 export const REPEATABLE = { [FATE]: newFate() } as const;
 
+/** False for a recipe's own request. A drain waits for the public call that it serves, if there is one. */
+export const isOfProgram = (options: object): boolean => !(FATE in options || ONE_ATTEMPT in options);
+
 /**
  * The view of a client for a recipe's own bookkeeping, such as a release or an acknowledgement. Its calls outlast any
  * outage that their session outlasts: they ignore `operationTimeoutMs` and the retry policy, and wait for a server with

@@ -13,7 +13,7 @@ import type { ZnodeData } from './get-data.ts';
 import { lookIfLost } from './lost-reply.ts';
 import { CallModifiers } from './modifiers.ts';
 import { type OperationOptions, operationOptionNames } from './operation-options.ts';
-import type { OperationScope } from './operation-scope.ts';
+import { callToWrite, type OperationScope } from './operation-scope.ts';
 import { ReadBuilder } from './read-builder.ts';
 import { type ReadOptions, readZnode } from './read-options.ts';
 
@@ -47,7 +47,8 @@ export async function reconfigEnsemble(scope: OperationScope, options: ReconfigO
   checkOptions('reconfig(options)', options, OPTIONS);
   const { joining, leaving, newMembers, fromConfig } = options;
   const change = { joining: copyOf(joining), leaving: copyOf(leaving), newMembers: copyOf(newMembers), fromConfig };
-  return await scope.call(
+  return await callToWrite(
+    scope,
     (zk, caller) =>
       zk.reconfig({ ...change, [CALLER]: caller, [ON_UNANSWERED]: lookIfLost(zk, caller, RECONFIG, options) }),
     options,

@@ -103,23 +103,26 @@ export async function createZnode<Result>(
   const id = options.protect ? (options[PROTECTED_ID] ?? randomUuid(scope.random)) : undefined;
   const target = id === undefined ? given : toProtectedPath(given, id);
   const stored = toStored(scope, path, options);
-  const creation = new Creation(scope, path, {
-    kind: 'create',
-    path: target,
-    mode,
-    ttlMs,
-    acl: acl ?? aclFor(scope.aclProvider, target),
-    isAclGiven: acl !== undefined,
-    aclOfParents: applyAclToParents ? acl : undefined,
-    parents,
-    containers,
-    setsVersion,
-    idempotent,
-    options,
-    data: stored instanceof Uint8Array ? stored : await stored,
-  });
-  const protection = id === undefined ? undefined : new ProtectedCreate(scope, creation, id);
+  // An ephemeral znode would end with the session anyway.
+  const endWrite = isEphemeral(mode) ? undefined : scope.addWrite(options);
+  let protection: ProtectedCreate | undefined;
   try {
+    const creation = new Creation(scope, path, {
+      kind: 'create',
+      path: target,
+      mode,
+      ttlMs,
+      acl: acl ?? aclFor(scope.aclProvider, target),
+      isAclGiven: acl !== undefined,
+      aclOfParents: applyAclToParents ? acl : undefined,
+      parents,
+      containers,
+      setsVersion,
+      idempotent,
+      options,
+      data: stored instanceof Uint8Array ? stored : await stored,
+    });
+    protection = id === undefined ? undefined : new ProtectedCreate(scope, creation, id);
     const created = await scope.call(
       (zk, caller) => protection?.attempt(zk, caller) ?? creation.attempt(zk, caller),
       options,
@@ -129,6 +132,8 @@ export async function createZnode<Result>(
   } catch (error) {
     protection?.undo();
     throw error;
+  } finally {
+    endWrite?.();
   }
 }
 

@@ -13,7 +13,7 @@ import { FATE } from './call-fate.ts';
 import { TreeDeletion } from './delete-tree.ts';
 import { CallModifiers } from './modifiers.ts';
 import { type OperationOptions, operationOptionNames, type RetryingCaller } from './operation-options.ts';
-import type { OperationScope } from './operation-scope.ts';
+import { callToWrite, type OperationScope } from './operation-scope.ts';
 
 /** How to delete a znode. */
 export interface DeleteOptions extends OperationOptions {
@@ -44,7 +44,7 @@ export async function deleteZnode(scope: OperationScope, path: string, options: 
   const deletion = new Deletion(scope, path, options);
   scope.schemaSet?.checkDelete(path);
   try {
-    await scope.call((zk, caller) => deletion.attempt(zk, caller), options);
+    await callToWrite(scope, (zk, caller) => deletion.attempt(zk, caller), options);
   } catch (error) {
     if (quietly && hasCode(error, 'NO_NODE')) return;
     // A call that was bound to a session must not go on in the next.

@@ -6,7 +6,7 @@ import { checkAcl, EMPTY } from '../zookeeper/arguments.ts';
 import { aclFor } from './acl-provider.ts';
 import { createPath } from './create-path.ts';
 import { type OperationOptions, operationOptionNames } from './operation-options.ts';
-import type { OperationScope } from './operation-scope.ts';
+import { callToWrite, type OperationScope } from './operation-scope.ts';
 
 /** How to create the missing znodes of a path. */
 export interface EnsurePathOptions extends OperationOptions {
@@ -25,5 +25,5 @@ export async function ensurePath(scope: OperationScope, path: string, options: E
   const acl = options.acl === undefined ? undefined : checkAcl(options.acl);
   const aclOf = (znode: string) => acl ?? aclFor(scope.aclProvider, znode);
   scope.schemaSet?.checkCreate({ path, data: EMPTY, acl: aclOf(target) }, CreateMode.PERSISTENT);
-  await scope.call((zk, caller) => createPath(zk, target, { containers: false, aclOf, caller }), options);
+  await callToWrite(scope, (zk, caller) => createPath(zk, target, { containers: false, aclOf, caller }), options);
 }

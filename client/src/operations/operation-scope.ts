@@ -44,6 +44,8 @@ export interface OperationScope {
    * @param dataBytes the size of the data that the call holds
    */
   call<T>(attempt: CallAttempt<T>, options: OperationOptions, dataBytes?: number): Promise<T>;
+  /** A drain waits for a write until the result is called. Undefined if it does not wait for this one. */
+  addWrite(options: OperationOptions): (() => void) | undefined;
   /** Creates the namespace's own znode if it is missing. */
   restoreNamespace(zk: ZooKeeper, caller: Caller): Promise<void>;
   /**
@@ -53,6 +55,20 @@ export interface OperationScope {
   guarantee(attempt: (zk: ZooKeeper) => Promise<void>): void;
   /** Emits an `error` event. */
   report(error: unknown): void;
+}
+
+/** {@link OperationScope.call} for a write that needs no preparation. */
+export async function callToWrite<T>(
+  scope: OperationScope,
+  attempt: CallAttempt<T>,
+  options: OperationOptions,
+): Promise<T> {
+  const endWrite = scope.addWrite(options);
+  try {
+    return await scope.call(attempt, options);
+  } finally {
+    endWrite?.();
+  }
 }
 
 /** A call of `addWatch` that a removal may overrule. Path and watcher are those that the session receives. */

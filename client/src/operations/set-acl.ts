@@ -8,7 +8,7 @@ import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { lookIfLost } from './lost-reply.ts';
 import { CallModifiers } from './modifiers.ts';
 import { type OperationOptions, operationOptionNames } from './operation-options.ts';
-import type { OperationScope } from './operation-scope.ts';
+import { callToWrite, type OperationScope } from './operation-scope.ts';
 
 /** How to replace a znode's ACL. */
 export interface SetAclOptions extends OperationOptions {
@@ -35,7 +35,8 @@ export async function setZnodeAcl(
     path,
     look: async (evidence) => ((await evidence.lacksSetAcl(target, version)) ? NOT_APPLIED : UNKNOWN),
   };
-  return await scope.call(
+  return await callToWrite(
+    scope,
     (zk, caller) =>
       zk.setACL(target, entries, {
         version,

@@ -43,14 +43,28 @@ export async function setZnodeData(
   checkNewData(data);
   scope.schemaSet?.checkWrite({ path, data: toGiven(scope, data), acl: undefined });
   const stored = toStored(scope, path, { data, compressed });
-  const bytes = stored instanceof Uint8Array ? stored : await stored;
-  const operation = { kind: 'setData', path: target, data: bytes, version } as const;
+  const endWrite = scope.addWrite(options);
+  try {
+    const bytes = stored instanceof Uint8Array ? stored : await stored;
+    const operation = { kind: 'setData', path: target, data: bytes, version } as const;
+    return await scope.call(toAttempt(path, operation, { idempotent, options }), options, bytes.length);
+  } finally {
+    endWrite?.();
+  }
+}
+
+function toAttempt(
+  path: string,
+  operation: SetData,
+  { idempotent, options }: { readonly idempotent: boolean; readonly options: SetDataOptions },
+): CallAttempt<Stat> {
+  const { path: target, data: bytes, version } = operation;
   const write: Write<Stat> = {
     name: 'setData',
     path,
     look: (evidence) => findSetData(evidence, operation, idempotent),
   };
-  const attempt: CallAttempt<Stat> = (zk, caller) => {
+  return (zk, caller) => {
     const onUnanswered = lookIfLost(zk, caller, write, options);
     const written = zk.setData(target, bytes, { version, [CALLER]: caller, [ON_UNANSWERED]: onUnanswered });
     if (!idempotent) return written;
@@ -61,7 +75,6 @@ export async function setZnodeData(
       throw error;
     });
   };
-  return await scope.call(attempt, options, bytes.length);
 }
 
 interface SetData {

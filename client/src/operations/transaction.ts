@@ -126,8 +126,6 @@ export async function runTransaction(
       multi[index] = { ...operation, data: await scope.compression.provider.compress(path, toBytes(operation.data)) };
     });
   }
-  // Only now, because the caller may change its list and its buffers during a wait.
-  for (const compress of compressing) await compress();
   const write: Write<never> = {
     name: 'a transaction',
     path: undefined,
@@ -136,14 +134,21 @@ export async function runTransaction(
       return findMissing(evidence, multi);
     },
   };
-  const results = await scope.call(
-    (zk, caller) => multiInNamespace(scope, zk, multi, caller, lookIfLost(zk, caller, write, options)),
-    options,
-    bytesOfOperations(multi),
-  );
-  return results.map((result) =>
-    result.kind === 'create' ? { ...result, path: scope.namespace.toUser(result.path) } : result,
-  );
+  const endWrite = scope.addWrite(options);
+  try {
+    // Only now, because the caller may change its list and its buffers during a wait.
+    for (const compress of compressing) await compress();
+    const results = await scope.call(
+      (zk, caller) => multiInNamespace(scope, zk, multi, caller, lookIfLost(zk, caller, write, options)),
+      options,
+      bytesOfOperations(multi),
+    );
+    return results.map((result) =>
+      result.kind === 'create' ? { ...result, path: scope.namespace.toUser(result.path) } : result,
+    );
+  } finally {
+    endWrite?.();
+  }
 }
 
 /** Recreates the namespace if a create directly below it fails because the server has removed the empty container. */

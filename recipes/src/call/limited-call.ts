@@ -3,7 +3,7 @@
  * The work of a call sees one signal, which stands for both.
  */
 import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
-import { checkOptions, isError, optionNames, unlessAborted } from 'zookeeper-client-ts/internal';
+import { checkOptions, isError, optionNames, unlessAborted, workloadOf } from 'zookeeper-client-ts/internal';
 import { mayBeIgnored } from '../lifecycle/error-events.ts';
 import { OutageLimit } from '../waiting/outage-limit.ts';
 import { type AcquireTimeoutError, checkTimeout, withinTime } from './acquire-timeout.ts';
@@ -68,6 +68,8 @@ export interface RequestTerms {
   readonly dataBytes?: number | undefined;
   /** It waits for other processes, or makes any number of requests. So `operationTimeoutMs` limits only its wait for a server. */
   readonly mayTakeLong?: boolean | undefined;
+  /** It changes nothing, so a drain does not wait for it. */
+  readonly isRead?: boolean | undefined;
 }
 
 interface RunTerms extends Pick<RequestTerms, 'dataBytes'> {
@@ -77,6 +79,7 @@ interface RunTerms extends Pick<RequestTerms, 'dataBytes'> {
 }
 
 const NO_TERMS = {};
+export const READ: RequestTerms = { isRead: true };
 
 /** The calls of one recipe. `call` is the signature to show in messages, such as `start(options)`. */
 export class LimitedCalls {
@@ -100,6 +103,12 @@ export class LimitedCalls {
     return this.#run(call, options, work, NO_TERMS);
   }
 
+  /** {@link run} for a call that changes znodes, so a drain waits for it. */
+  write<T>(call: string, options: CallLimit, work: Work<T>): Promise<T> {
+    const endWrite = workloadOf(this.#client).addWrite();
+    return this.run(call, options, work).finally(endWrite);
+  }
+
   /**
    * A read or a write that may wait behind others of its client. It has the limits of a request, and they count from the
    * call: `operationTimeoutMs`, and in an outage the retry policy.
@@ -108,10 +117,12 @@ export class LimitedCalls {
   async request<T>(call: string, options: CallLimit, work: Work<T>, terms: RequestTerms = NO_TERMS): Promise<T> {
     const client = this.#client;
     const outage = OutageLimit.join(client);
+    const endWrite = terms.isRead ? undefined : workloadOf(client).addWrite();
     try {
       const defaultMs = terms.mayTakeLong ? undefined : client.operationTimeoutMs;
       return await this.#run(call, options, work, { outage: outage.signal, defaultMs, dataBytes: terms.dataBytes });
     } finally {
+      endWrite?.();
       outage.leave();
     }
   }

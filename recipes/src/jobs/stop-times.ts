@@ -1,6 +1,6 @@
 /** The times that the running jobs get when their queue closes, or their worker stops. */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
-import { JOBS_MS, type StopTimes, workloadOf } from 'zookeeper-client-ts/internal';
+import { SHUTDOWN_MS, type StopTimes, workloadOf } from 'zookeeper-client-ts/internal';
 import { checkTimeout } from '../call/acquire-timeout.ts';
 import { checkLimit, toListenerLimit } from '../call/limited-call.ts';
 import type { CloseQueueOptions } from '../work/queue-lifecycle.ts';
@@ -21,7 +21,7 @@ export function toStopTimes(
       'close(true) forces nothing: pass { timeoutMs: 0 } to give the running jobs back at once',
     );
   const { signal, timeoutMs } = toListenerLimit(options);
-  const workload = workloadOf(client);
-  if (timeoutMs === undefined && workload.isDraining) return { ...workload.timeForJobs, signal };
-  return { runMs: checkTimeout(timeoutMs === undefined ? JOBS_MS : timeoutMs), cleanUpMs: 0, signal };
+  const { timeForJobs } = workloadOf(client);
+  if (timeoutMs === undefined && timeForJobs !== undefined) return { ...timeForJobs, signal };
+  return { runMs: checkTimeout(timeoutMs === undefined ? SHUTDOWN_MS : timeoutMs), cleanUpMs: 0, signal };
 }

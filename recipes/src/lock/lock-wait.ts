@@ -37,14 +37,14 @@ export function waitForLock<Grant>(
 ): Promise<Grant> {
   const limit = { client, path, signal, timeoutMs, undo, findFirst, dropsSignal, attemptMs: ATTEMPT_MS };
   if (recipe === undefined) return withinTime(limit, wait);
-  const askDrain = workloadOf(client).askForLock(path);
+  const askDrain = workloadOf(client).askForLock();
   const admit = (granted: Grant): Grant | Promise<Grant> => {
     if (!granted) return granted;
     const answer = askDrain();
-    if (answer === 'afterDrain') return outlastDrain(client, path).then(() => admit(granted));
+    if (answer === 'later') return outlastDrain(client, path).then(() => admit(granted));
     if (answer === 'refused') {
       undo(granted);
-      throw toRefusal(path);
+      throw workloadOf(client).isClosing ? toClosed(path) : toRefusal(path);
     }
     count?.(granted);
     return granted;
@@ -52,16 +52,14 @@ export function waitForLock<Grant>(
   return traceWait(recipe, signal, () => withinTime(limit, (signal) => wait(signal).then(admit)));
 }
 
-/**
- * Resolves sooner if the drain lets another holder begin.
- * @throws ClientClosedError if the client closes right after its drain, as it usually does
- */
+/** @throws ClientClosedError if the client closes right after its drain, as it usually does */
 async function outlastDrain(client: CuratorFramework, path: string): Promise<void> {
-  await workloadOf(client).whenLateHolderBegins();
+  await workloadOf(client).whenDrained();
   await new Promise<void>((resolve) => client.clock.soon(resolve));
-  if (client.lifecycle === 'STOPPED')
-    throw new ClientClosedError(`the client was closed while waiting at ${path}`, { path });
+  if (client.lifecycle === 'STOPPED') throw toClosed(path);
 }
+
+const toClosed = (path: string) => new ClientClosedError(`the client was closed while waiting at ${path}`, { path });
 
 /** It has the class and the reason that the lock's signal would have had, so that programs need no new case. */
 function toRefusal(path: string): OwnershipLostError {

@@ -19,6 +19,7 @@ import {
 } from 'zookeeper-client-ts';
 import {
   describeRejection,
+  isAskedToStop,
   isOutage,
   nameOfKind,
   onAbort,
@@ -29,6 +30,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
+import { callHolder } from '../lock/lock-work.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { deserialize, json } from '../serializer/serializer.ts';
@@ -182,10 +184,13 @@ class Migration {
     const { stateChanges } = this.#client;
     try {
       await untilWon(this.#client, [], signal, async (_hasTurn, contest) => {
-        const running = (async () => step.run({ signal }))();
+        const running = callHolder(this.#client, this.#path, () => step.run({ signal }));
         // It may throw after its lock is lost, when nobody waits for it.
         running.catch((error: unknown) => publishCaught(error));
-        const ops = await unlessAborted(running, signal);
+        const ops = await unlessAborted(running, signal).finally(() =>
+          // In a drain the lock is still ours, and passes on only when the step has ended.
+          isAskedToStop(held.signal.reason) ? unlessAborted(running, this.#signal) : undefined,
+        );
         if (!Array.isArray(ops))
           throw new TypeError(`it must return a list of operations, such as [], not ${nameOfKind(ops)}`);
         try {

@@ -20,7 +20,7 @@ import {
 } from 'zookeeper-client-ts';
 import { checkOptions, isAskedToStop, optionNames, withJson } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout } from '../call/acquire-timeout.ts';
-import { type CallLimit, LimitedCalls, type RequestTerms } from '../call/limited-call.ts';
+import { type CallLimit, LimitedCalls, READ, type RequestTerms } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -133,8 +133,11 @@ export class AtomicZnode<T, Missing> {
 
   /** The present value, as both `preValue` and `postValue`. It always succeeds, or rejects. */
   async get(options: AtomicCallOptions = {}): Promise<AtomicResult<T | Missing> & { readonly succeeded: true }> {
-    const { value } = await this.calls.request('get(options)', options, (signal) =>
-      this.#comparisons.read(signal, () => this.#read(signal)),
+    const { value } = await this.calls.request(
+      'get(options)',
+      options,
+      (signal) => this.#comparisons.read(signal, () => this.#read(signal)),
+      READ,
     );
     return withJson({ succeeded: true, preValue: value, postValue: value, stats: noStats() });
   }

@@ -1,5 +1,5 @@
 /** What a consumer and its callbacks tell a drain of their client. */
-import type { CuratorFramework } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { isAskedToStop, type Work, workloadOf } from 'zookeeper-client-ts/internal';
 import { isInterruption } from '../ownership/ownership.ts';
 
@@ -9,7 +9,7 @@ export function waitInDrain(client: CuratorFramework, work: Work, ended: Promise
 }
 
 /**
- * Whether a handler threw only because the drain asked one of its locks to stop, or because its consumer's signal fired.
+ * Whether a handler threw only because the drain asked one of its locks to stop or refused it one, or because its consumer's signal fired.
  * That is no failure of its job.
  */
 export function isStopped(
@@ -18,7 +18,9 @@ export function isStopped(
   error: unknown,
 ): boolean {
   if (signal && isInterruption(signal, error)) return true;
-  return client !== undefined && workloadOf(client).isStopped && isAskedToStop(error);
+  return (
+    client !== undefined && workloadOf(client).isStopped && (isAskedToStop(error) || hasCode(error, 'CLIENT_CLOSED'))
+  );
 }
 
 const NAMES_MAX = 3;

@@ -1,0 +1,112 @@
+/** The work that runs on a client, the writes that it has been given, and the callback that the calling code runs in. */
+import { AsyncScopes } from '../async-scopes.ts';
+import { ListenerList } from '../listener-list.ts';
+import type { Work } from './work.ts';
+
+export interface Run {
+  readonly owner: RunningWork;
+  readonly work: Work;
+  /** It was begun by a job, a message or a tick. */
+  readonly isInJob: boolean;
+  /** A callback of the program runs, until it asks for the drain that would wait for it. */
+  isCalling: boolean;
+  /** It began in the drain. */
+  readonly isLate: boolean;
+  /** When the drain fired its signal. */
+  interruptedAt: number | undefined;
+}
+
+const scopes = new AsyncScopes<Run>();
+
+/** Counts the writes between two deadlines. */
+interface Writes {
+  count: number;
+  readonly end: () => void;
+}
+
+export class RunningWork {
+  /** Whether the drain has begun. */
+  isLate = false;
+  readonly #onChange: () => void;
+  #runs = new ListenerList<Run>();
+  #writes = this.#newWrites();
+
+  constructor(onChange: () => void) {
+    this.#onChange = onChange;
+  }
+
+  get all(): Run[] {
+    return [...this.#runs];
+  }
+
+  get isEmpty(): boolean {
+    return this.#runs.isEmpty;
+  }
+
+  some(matches: (run: Run) => boolean): boolean {
+    return this.#runs.some(matches);
+  }
+
+  get writeCount(): number {
+    return this.#writes.count;
+  }
+
+  /** Returns a function that says that the work has ended. Calling it twice is harmless. */
+  add(work: Work): () => void {
+    return this.#add(this.#toRun(work, false));
+  }
+
+  async call<T>(work: Work, callback: () => T | Promise<T>): Promise<T> {
+    const run = this.#toRun(work, true);
+    const end = this.#add(run);
+    try {
+      return await scopes.run(run, callback);
+    } finally {
+      end();
+    }
+  }
+
+  /** Call the result once. */
+  addWrite(): () => void {
+    this.#writes.count++;
+    return this.#writes.end;
+  }
+
+  /** The innermost of the running callbacks that the calling code runs in. */
+  findCaller(matches: (run: Run) => boolean = () => true): Run | undefined {
+    return scopes.find((run) => run.owner === this && matches(run));
+  }
+
+  /** The callbacks that the calling code runs in wait for a drain. */
+  excuseCallers(): void {
+    this.findCaller((run) => {
+      run.isCalling = false;
+      return false;
+    });
+  }
+
+  /** The drain is over. No later one waits for what it has given up. */
+  forget(): void {
+    this.isLate = false;
+    this.#runs = new ListenerList();
+    this.#writes = this.#newWrites();
+  }
+
+  #toRun(work: Work, isCalling: boolean): Run {
+    const isInJob = work.kind === 'handle' && this.findCaller(isJob) !== undefined;
+    return { owner: this, work, isInJob, isCalling, isLate: this.isLate, interruptedAt: undefined };
+  }
+
+  #add(run: Run): () => void {
+    const entry = this.#runs.add(run);
+    this.#onChange();
+    return () => void (entry.remove() && this.#onChange());
+  }
+
+  #newWrites(): Writes {
+    const writes = { count: 0, end: () => void (--writes.count === 0 && this.#onChange()) };
+    return writes;
+  }
+}
+
+export const isJob = ({ work }: Run): boolean => work.kind === 'job';
