@@ -23,7 +23,7 @@ const client = await connect(process.env.CONNECT ?? embedded('./data'));
 const mails = new JobQueue<string, string>(client, '/jobs/mail');
 if (command === undefined) {
   mails.work(send, { concurrency: 8, attempts: 5, timeoutMs: 30_000 });
-  closeOnSignals(client, { timeoutMs: 25_000 });
+  closeOnSignals(client);
 } else {
   // A command has nothing to finish, so a signal ends it at once. Repeating it is safe: the id names the mail.
   if (command === 'retry') for (const { id } of await mails.getJobs('failed')) await mails.retry(id);

@@ -5,7 +5,7 @@ import { watch } from 'curator-ts/rx';
 // The fluent client. The processes of one machine share this folder, and you run no server.
 // For servers, ours or Apache's, use their address, such as 'zk1:2181,zk2:2181'.
 const client = CuratorFramework.builder().connectString(embedded('./data')).build().start();
-closeOnSignals(client, { timeoutMs: 8_000 });
+closeOnSignals(client);
 await client.create().orSetData().creatingParentsIfNeeded().forPath('/config/greeting', 'hello');
 
 // Master selection: one process leads, and the next takes over if it stops or throws.

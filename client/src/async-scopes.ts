@@ -55,6 +55,11 @@ export class AsyncScopes<Value> {
     return undefined;
   }
 
+  /** The value of the caller's innermost scope, also if that has ended. */
+  get latest(): Value | undefined {
+    return this.#storage.getStore()?.value;
+  }
+
   /** Calls `run` outside these scopes. The stores of other libraries stay. */
   outside<T>(run: () => T): T {
     return this.#storage.getStore() === undefined ? run() : this.#storage.run(undefined, run);

@@ -86,14 +86,23 @@ export class Drain {
     return { runMs: signalAt - now, cleanUpMs: Math.max(this.#endAt - signalAt, 0) };
   }
 
-  /** Whether work from before the drain still runs. Any call that is made now may be a part of it. */
-  get hasOlderWork(): boolean {
-    return !this.#isAwaited || this.#host.running.some((run) => this.#isOlder(run));
-  }
-
   /** Whether any work of the program runs. */
   get hasWork(): boolean {
     return !this.#isAwaited || this.#host.running.some((run) => this.#isWorking(run));
+  }
+
+  /**
+   * Whether the calling code may be a part of running work. If that has no async context, any call may be.
+   * @param isLate whether the call was made in the drain
+   */
+  needsCaller(isLate: boolean): boolean {
+    const { running } = this.#host;
+    const { origin } = running;
+    if (running.findCaller() !== undefined || running.some(({ work }) => Boolean(work.isInLoop))) return true;
+    if (origin !== undefined && isJob(origin)) return running.some(isJob);
+    if (!isLate) return false;
+    if (origin?.interruptedAt !== undefined) return this.#hasOlderWork;
+    return !this.#isAwaited || running.some((run) => Boolean(run.work.isBare) && this.#isOlder(run));
   }
 
   /** Of several deadlines, the earliest counts. */
@@ -121,6 +130,11 @@ export class Drain {
   /** Waits no longer, and gives nothing up. */
   end(): void {
     this.#stop.end();
+  }
+
+  /** Whether work from before the drain still runs. */
+  get #hasOlderWork(): boolean {
+    return !this.#isAwaited || this.#host.running.some((run) => this.#isOlder(run));
   }
 
   get #isIdle(): boolean {
@@ -153,15 +167,14 @@ export class Drain {
     const runs = running.all;
     const hasJobs = runs.some(isJob);
     const hasLoops = runs.some(({ work }) => work.isInLoop);
-    const { hasOlderWork } = this;
+    const hasOlderWork = this.#hasOlderWork;
     const mayRunOn = (run: Run): boolean => {
       if (run.work.kind !== 'handle') return isJob(run);
       return run.isLate ? hasOlderWork : hasLoops || (hasJobs && run.isInJob);
     };
     for (const run of runs) {
       if (run.interruptedAt !== undefined || (this.#phase === 'draining' && mayRunOn(run))) continue;
-      run.interruptedAt = clock.now();
-      run.work.interrupt?.();
+      running.interrupt(run, clock.now());
     }
   }
 

@@ -77,6 +77,20 @@ export class RunningWork {
     return scopes.find((run) => run.owner === this && matches(run));
   }
 
+  /**
+   * Where the calling code began, also if that has ended. A limiter runs a task in the context of an earlier one, and a
+   * signal's listener runs in that of {@link interrupt}.
+   */
+  get origin(): Run | undefined {
+    const run = scopes.latest;
+    return run?.owner === this ? run : undefined;
+  }
+
+  interrupt(run: Run, now: number): void {
+    run.interruptedAt = now;
+    if (run.work.interrupt !== undefined) void scopes.run(run, () => run.work.interrupt?.());
+  }
+
   /** The callbacks that the calling code runs in wait for a drain. */
   excuseCallers(): void {
     this.findCaller((run) => {
@@ -93,7 +107,8 @@ export class RunningWork {
   }
 
   #toRun(work: Work, isCalling: boolean): Run {
-    const isInJob = work.kind === 'handle' && this.findCaller(isJob) !== undefined;
+    const isInJob =
+      work.kind === 'handle' && (this.origin?.work.kind === 'job' || this.findCaller(isJob) !== undefined);
     return { owner: this, work, isInJob, isCalling, isLate: this.isLate, interruptedAt: undefined };
   }
 

@@ -184,7 +184,7 @@ class Migration {
     const { stateChanges } = this.#client;
     try {
       await untilWon(this.#client, [], signal, async (_hasTurn, contest) => {
-        const running = callHolder(this.#client, this.#path, () => step.run({ signal }));
+        const running = callHolder({ client: this.#client, path: this.#path, held }, () => step.run({ signal }));
         // It may throw after its lock is lost, when nobody waits for it.
         running.catch((error: unknown) => publishCaught(error));
         const ops = await unlessAborted(running, signal).finally(() =>

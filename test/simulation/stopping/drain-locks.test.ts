@@ -1,4 +1,4 @@
-/** A drain starts no work behind a holder that it has cut short. Other waiters and clean-up code still get their locks. */
+/** In a drain, a lock goes only to running work. Calls that merely wait for it never begin. */
 import { describe, expect, it } from 'vitest';
 import { RetryNTimes } from 'zookeeper-client-ts';
 import { workloadOf } from 'zookeeper-client-ts/internal';
@@ -29,7 +29,7 @@ const LOCKS = {
   },
 };
 
-describe.each(Object.entries(LOCKS))('a drain, with %s,', { tags: ['long'] }, (name, withLock) => {
+describe.each(Object.entries(LOCKS))('a drain, with %s,', { tags: ['long'] }, (_, withLock) => {
   async function service() {
     const staged = await stage();
     const { run, sleep } = staged;
@@ -55,16 +55,52 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', { tags: ['long'] }, (n
     return { ...staged, seen, request, queueUp, lead, shutDown };
   }
 
-  it.each([
-    [{}, 0],
-    [{ timeoutMs: 4000 }, 5],
-  ])('starts no waiter after the signal, and grants the lock to clean-up code, with %o', async (options, before) => {
+  it('starts no waiter, and grants the lock to the clean-up of a leader', async () => {
     const { seen, request, queueUp, lead, shutDown } = await service();
     const calls = queueUp();
     lead((signal) => aborted(signal).then(request));
-    await shutDown(options);
-    expect(seen).toEqual({ begun: before + 2, finished: before + 1 });
-    expect((await Promise.all(calls)).filter(Boolean)).toEqual(Array(10 - before).fill('INTERRUPTED'));
+    await shutDown();
+    expect(seen).toEqual({ begun: 2, finished: 1 });
+    expect(await Promise.all(calls)).toEqual(Array(10).fill('INTERRUPTED'));
+  });
+
+  it("grants the lock to a listener of a leader's signal", async () => {
+    const { seen, request, lead, shutDown } = await service();
+    lead((signal) => new Promise((resolve) => signal.addEventListener('abort', () => resolve(request()))));
+    await shutDown();
+    expect(seen).toEqual({ begun: 1, finished: 1 });
+  });
+
+  it('grants the lock to jobs that ask through a limiter, in the context of an earlier job', async () => {
+    const { run, seen, request, shutDown } = await service();
+    const jobs = new JobQueue(run.client, '/jobs', { partitions: 1 });
+    await run.perform(() => jobs.addBulk([{ data: 1 }, { data: 2 }, { data: 3 }]));
+    const waiting = [];
+    const next = () => waiting[0]?.().then(() => waiting.shift() && next());
+    jobs.work(() => new Promise((resolve) => waiting.push(() => request().then(resolve)) === 1 && next()), {
+      concurrency: 3,
+    });
+    await shutDown();
+    expect(seen).toEqual({ begun: 3, finished: 3 });
+  });
+
+  it('grants the lock to the holder of a handle', async () => {
+    const { run, seen, request, shutDown } = await service();
+    void new InterProcessMutex(run.client, '/outer').acquire().then(async (held) => {
+      await aborted(held.signal).then(request);
+      await held.release();
+    });
+    await shutDown();
+    expect(seen).toEqual({ begun: 1, finished: 1 });
+  });
+
+  it('rejects waiters with ClientClosedError if it is that of a close', async () => {
+    const { run, sleep, queueUp, lead } = await service();
+    const calls = queueUp();
+    lead((signal) => aborted(signal).then(() => sleep(1000)));
+    await run.runFor(250);
+    await run.perform(() => run.client.close());
+    expect(await run.perform(() => Promise.all(calls))).toEqual(['INTERRUPTED', ...Array(9).fill('CLIENT_CLOSED')]);
   });
 
   it('ends at once if only waiters are left', async () => {
@@ -75,98 +111,34 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', { tags: ['long'] }, (n
     expect(seen).toEqual({ begun: 1, finished: 0 });
   });
 
-  // The next waiter of a semaphore needs more round trips than the release, so the drain is over by then.
-  const handsOverInTime = !/lease|semaphore/.test(name);
-  /** Nothing shows how the holder of a handle has ended. */
-  const hasCallback = name !== 'a handle';
-
-  /** Ten calls wait when the drain begins, and `work` starts no earlier. */
-  async function drainWaiters(work, options = {}) {
+  it('starts no waiter behind a holder that ignores its signal', async () => {
     const { run, sleep, shutDown } = await service();
-    const seen = { begun: 0, finished: 0 };
-    const drainBegins = sleep(250);
-    const call = async (held) => {
-      seen.begun++;
-      await drainBegins.then(() => work({ held, sleep, client: run.client }));
-      seen.finished++;
-    };
-    for (let count = 0; count < 10; count++) withLock(run.client, call).catch(() => undefined);
-    const ms = await shutDown(options);
+    let begun = 0;
+    for (let count = 0; count < 10; count++) withLock(run.client, () => ++begun && sleep(700)).catch(() => undefined);
+    await shutDown();
     await run.runFor(5000);
-    return { ...seen, ms };
-  }
-  const takeInner = (client) => new InterProcessMutex(client, '/inner').using(() => undefined);
-
-  it.each([
-    ['take no signal', ({ sleep }) => sleep(20), true],
-    ['take an inner lock', ({ sleep, client }) => sleep(20).then(() => takeInner(client)), true],
-    ['take their signals, and return', ({ sleep, held }) => held.signal && sleep(20), hasCallback],
-  ])('runs the waiters behind holders that %s', async (_, work, goesOn) => {
-    const count = handsOverInTime && goesOn ? 10 : 1;
-    expect(await drainWaiters(work)).toMatchObject({ begun: count, finished: count });
+    expect(begun).toBe(1);
   });
 
-  it('starts waiters for a second, and lets the last one finish with its inner lock', async () => {
-    const count = handsOverInTime ? 3 : 1;
-    const work = ({ sleep, client }) => sleep(700).then(() => takeInner(client));
-    expect(await drainWaiters(work)).toMatchObject({ begun: count, finished: count });
-  });
-
-  it('waits for a long callback that it has let begin, also with an inner lock', async () => {
-    let calls = 0;
-    const work = ({ sleep, client }) => (calls++ ? sleep(9000).then(() => takeInner(client)) : sleep(20));
-    const count = handsOverInTime ? 2 : 1;
-    expect(await drainWaiters(work)).toMatchObject({ begun: count, finished: count });
-  });
-
-  it('starts no waiter once the signals of a deadline have fired', async () => {
-    const { begun, finished } = await drainWaiters(({ sleep }) => sleep(2200), { timeoutMs: 8000 });
-    expect([begun, finished]).toEqual(handsOverInTime ? [3, 3] : [1, 1]);
-  });
-
-  it('starts no waiter behind a holder that has heard the signal of a deadline, although older work runs', async () => {
-    const { sleep, seen, lead, run, shutDown } = await service();
-    lead((signal) => aborted(signal).then(() => sleep(1800)));
-    for (let count = 0; count < 10; count++)
-      withLock(run.client, async ({ signal }) => {
-        seen.begun += Number(!signal.aborted);
-        await sleep(900);
-        seen.finished++;
-      }).catch(() => undefined);
-    await shutDown({ timeoutMs: 8000 });
-    expect(seen).toEqual({ begun: 7, finished: 7 });
-  });
-
-  it('interrupts one more holder behind one that returns at its signal', async () => {
-    const { begun, finished, ms } = await drainWaiters(({ held: { signal } }) => signal.aborted || aborted(signal));
-    expect([begun, finished]).toEqual(Array(2).fill(handsOverInTime && hasCallback ? 2 : 1));
-    expect(ms).toBeLessThan(1200);
-  });
-
-  it('starts no waiter whose grant comes while the client closes', async () => {
-    const { begun, finished } = await drainWaiters(({ sleep }) => sleep(hasCallback ? 1300 : 900));
-    expect(begun).toBe(finished);
-  });
-
-  it('lets the waiters finish that begin while a job runs', async () => {
+  it('starts no waiter beside a job', async () => {
     const { run, sleep, seen, queueUp, shutDown } = await service();
     const jobs = new JobQueue(run.client, '/jobs', { partitions: 1 });
     await run.perform(() => jobs.add('a'));
     jobs.work(() => sleep(1700));
     queueUp();
     await shutDown();
-    expect(seen).toEqual({ begun: 4, finished: 3 });
+    expect(seen).toEqual({ begun: 1, finished: 0 });
   });
 
-  it('cuts off no further round of loops that ask again and again', async () => {
+  it('ends soon beside loops that ask again and again', async () => {
     const { run, sleep, seen, request, lead, shutDown } = await service();
     for (let count = 0; count < 5; count++)
       void (async () => {
         while (run.client.lifecycle !== 'STOPPED') await request().catch(() => undefined);
       })();
     lead((signal) => aborted(signal).then(() => sleep(100)));
-    expect(await shutDown()).toBeLessThan(750);
-    expect(seen).toEqual({ begun: 2, finished: 1 });
+    expect(await shutDown()).toBeLessThan(250);
+    expect(seen).toEqual({ begun: 1, finished: 0 });
   });
 
   it('lets running work have a lock for which it waits behind another process', async () => {
@@ -178,28 +150,20 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', { tags: ['long'] }, (n
     expect(seen).toEqual({ begun: 1, finished: 1 });
   });
 
-  it('ends work without an error that waits behind an interrupted holder', async () => {
-    const { seen, request, queueUp, lead, shutDown } = await service();
-    queueUp();
-    lead(request);
-    expect(await shutDown()).toBeLessThan(250);
-    expect(seen.begun).toBe(1);
-  });
-
   it('fires the signal of a late lock before its time is up', async () => {
     const { run, lead, shutDown } = await service();
     lead((signal) => aborted(signal).then(() => withLock(run.client, (held) => aborted(held.signal))));
-    expect(await shutDown()).toBeCloseTo(3000, -2);
+    expect(await shutDown({ timeoutMs: 4000 })).toBeCloseTo(3000, -2);
   });
 
-  it('fires the signal of a late lock a second after the clean-up that it might have served', async () => {
+  it('fires the signal of a late lock when the clean-up has ended that it might have served', async () => {
     const { run, sleep, lead, shutDown } = await service();
     lead(async (signal) => {
       await aborted(signal);
       void withLock(run.client, (held) => aborted(held.signal));
       await sleep(200);
     });
-    expect(await shutDown()).toBeLessThan(1300);
+    expect(await shutDown()).toBeLessThan(300);
   });
 
   it('lets running callbacks take turns at an inner lock whose holders ignore their signals', async () => {
@@ -221,18 +185,6 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', { tags: ['long'] }, (n
       await request();
     });
     expect(seen).toEqual({ begun: 7, finished: 6 });
-  });
-
-  it('serves the calls that a resource awaits behind a holder that looks at its signal late', async () => {
-    const { run, sleep } = await service();
-    const first = withLock(run.client, (held) => sleep(3500).then(() => held.signal.aborted));
-    await run.runFor(100);
-    const calls = [first, withLock(run.client, () => sleep(50)), withLock(run.client, () => sleep(50))];
-    const ends = await run.perform(() => {
-      workloadOf(run.client).stopTaking(4000);
-      return Promise.allSettled(calls);
-    });
-    expect(ends.map(({ status }) => status)).toEqual(Array(3).fill('fulfilled'));
   });
 
   it('grants the lock again when it is over', async () => {
@@ -270,17 +222,7 @@ describe('a drain, with several locks,', () => {
         );
       for (const ms of [70, 110, 130]) void loop(ms);
     });
-    expect(ms).toBeLessThanOrEqual(1500);
-  });
-
-  it('interrupts only one more holder of each, although they clean up at different speeds', async () => {
-    const { count } = await drainCalls(({ request, sleep }) => {
-      for (let call = 0; call < 10; call++) {
-        const work = ({ signal }) => aborted(signal).then(() => sleep(call % 2 ? 50 : 300));
-        request(String(call % 2), work).catch(() => undefined);
-      }
-    });
-    expect(count).toBe(4);
+    expect(ms).toBeLessThanOrEqual(250);
   });
 
   it.each([0, 3, 6, 9, 12])('lets no call that it has held back keep an inner lock, %i ms later', async (shiftMs) => {
@@ -292,20 +234,7 @@ describe('a drain, with several locks,', () => {
       })();
       for (let call = 0; call < 30; call++) void using('/a', () => sleep(60).then(() => using('/b', () => sleep(10))));
     });
-    expect(ms).toBeLessThanOrEqual(1500);
-  });
-
-  it('gives a loop no lock again after the last signal', async () => {
-    const { ms } = await drainCalls(({ request, sleep }) => {
-      const loop = (name, work) =>
-        request(name, work).then(
-          () => loop(name, work),
-          () => undefined,
-        );
-      void loop('a', ({ signal }) => aborted(signal).then(() => sleep(50)));
-      void loop('b', () => sleep(400));
-    });
-    expect(ms).toBeLessThanOrEqual(1750);
+    expect(ms).toBeLessThanOrEqual(250);
   });
 
   it('lets a running callback have inner leases whose holders look at their signals late', async () => {
@@ -328,81 +257,14 @@ describe('a drain, with several locks,', () => {
   });
 });
 
-describe.each([
-  ['a read-write lock', (client, mode, work) => new InterProcessReadWriteLock(client, '/w')[`${mode}Lock`].using(work)],
-  [
-    'a web lock',
-    (client, mode, work) =>
-      lockManager(client, '/w').request('a', { mode: mode === 'read' ? 'shared' : 'exclusive' }, work),
-  ],
-])('a drain, with eleven readers behind a writer of %s,', (_, withLock) => {
-  it.each([
-    ['runs all if the writer took no signal', false, (_, sleep) => sleep(2000), { begun: 11, interrupted: 0 }],
-    [
-      'interrupts only one if it returns at its signal',
-      true,
-      (held, sleep) =>
-        sleep(10)
-          .then(() => aborted(held.signal))
-          .then(() => 'interrupted'),
-      { begun: 1, interrupted: 1 },
-    ],
-  ])('%s', async (_, listens, read, expected) => {
-    const { run, sleep, warnings, drain } = await stage();
-    const seen = { begun: 0, interrupted: 0 };
-    void withLock(run.client, 'write', (held) => (listens ? aborted(held.signal) : sleep(500)));
-    await run.runFor(100);
-    const reads = Array.from({ length: 11 }, () =>
-      withLock(run.client, 'read', async (held) => {
-        seen.begun++;
-        if ((await read(held, sleep)) === 'interrupted') seen.interrupted++;
-      }),
-    );
-    const settled = Promise.allSettled(reads);
-    await run.runFor(250);
-    await drain();
-    await run.perform(() => run.client.close().then(() => settled));
-    expect([seen, warnings.filter((line) => line.includes('time is up'))]).toEqual([expected, []]);
-  });
-});
-
-it('a drain waits no longer than for a job for a holder that it has let begin', async () => {
-  const { run, sleep, warnings, drain } = await stage();
-  for (const ms of [300, 60_000]) new InterProcessMutex(run.client, '/w').using(() => sleep(ms)).catch(() => undefined);
-  await run.runFor(100);
-  expect(await drain()).toBeCloseTo(25_000, -2);
-  expect(warnings.filter((line) => line.includes('time is up'))).toHaveLength(1);
-});
-
-it('a drain cuts off no callback that begins beside a long one that it has let begin', async () => {
-  const { run, sleep, drain } = await stage();
-  const seen = { begun: 0, finished: 0 };
-  for (const ms of [300, 5000]) void new InterProcessMutex(run.client, '/w').using(() => sleep(ms));
-  const work = () => {
-    seen.begun++;
-    return sleep(600).then(() => seen.finished++);
-  };
-  void (async () => {
-    for (let name = 0; run.client.lifecycle !== 'STOPPED'; name++) {
-      await sleep(400);
-      new InterProcessMutex(run.client, `/new${name}`).using(work).catch(() => undefined);
-    }
-  })();
-  await run.runFor(100);
-  expect(await drain()).toBeLessThan(6000);
-  expect([seen.begun > 10, seen.finished]).toEqual([true, seen.begun]);
-  await run.perform(() => run.client.close());
-});
-
 it('a drain lets no standby take the lock that another instance releases', async () => {
   const { run, sleep, drain } = await stage();
   await run.performElsewhere(async () => void new InterProcessMutex(run.other, '/master').using(() => sleep(600)));
   await run.runFor(50);
   const standby = new InterProcessMutex(run.client, '/master').acquire().catch(({ reason }) => reason);
-  for (const ms of [300, 600]) void new InterProcessMutex(run.client, '/w').using(() => sleep(ms));
+  void new InterProcessMutex(run.client, '/w').using(() => sleep(1000));
   await run.runFor(50);
-  expect(await drain()).toBeLessThanOrEqual(1000);
-  expect(await standby).toBe('INTERRUPTED');
+  expect([await drain(), await standby]).toEqual([1000, 'INTERRUPTED']);
 });
 
 it('a drain waits for no hand-over in an outage', async () => {

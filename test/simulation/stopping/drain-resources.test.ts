@@ -2,8 +2,8 @@
 import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { workloadOf } from 'zookeeper-client-ts/internal';
-import { DistributedQueue, JobQueue, string } from 'zookeeper-recipes-ts';
-import { messages$, watchJob$ } from 'zookeeper-recipes-ts/rx';
+import { JobQueue } from 'zookeeper-recipes-ts';
+import { watchJob$ } from 'zookeeper-recipes-ts/rx';
 import { stage } from './drain.fixture.ts';
 
 const jobsOf = (client, path = '/jobs') => new JobQueue(client, path, { partitions: 1 });
@@ -71,28 +71,6 @@ describe.each(Object.entries(WORKERS))('a shutdown, with %s as its worker,', (_,
     });
     expect([seconds, started]).toEqual([4, [0, 0, 1000]]);
   });
-
-  it('runs a job after 20 s for a resource that waits for an event, and says so', async () => {
-    const { jobs, warnings, shutDown } = await service(worker);
-    const seconds = await shutDown(async () => {
-      await jobs.add('a');
-      await new Promise((resolve) => jobs.on('done', resolve));
-    });
-    expect(seconds).toBe(21);
-    expect(warnings).toEqual([
-      'the shutdown has waited 20 s for the server to close. That may wait for a job or a message, so the workers take these again until it is closed. To end the shutdown sooner, pass timeoutMs to closeOnSignals',
-    ]);
-  });
-
-  it('waits for a job that has begun meanwhile, however long the resource took', async () => {
-    const { run, jobs, sleep, shutDown } = await service(worker);
-    await shutDown(() =>
-      sleep(28_000)
-        .then(() => jobs.add('a'))
-        .then(() => sleep(500)),
-    );
-    expect(await run.perform(() => jobs.counts())).toMatchObject({ done: 1 });
-  });
 });
 
 describe('a shutdown', () => {
@@ -104,12 +82,9 @@ describe('a shutdown', () => {
     expect(started).toEqual([]);
   });
 
-  it.each([
-    [15_000, undefined],
-    [22_000, 25_000],
-  ])('starts no job for a resource that merely takes %i ms, with the deadline %s', async (ms, timeoutMs) => {
+  it('starts no job for a resource that merely takes long', async () => {
     const { jobs, sleep, started, shutDown } = await service();
-    await shutDown(() => jobs.add('a').then(() => sleep(ms)), timeoutMs);
+    await shutDown(() => jobs.add('a').then(() => sleep(22_000)));
     expect(started).toEqual([]);
   });
 
@@ -172,26 +147,5 @@ describe('a shutdown', () => {
       while ((await jobs.getJob(id)).state !== 'done') await sleep(3000);
     });
     expect(seconds).toBe(6);
-  });
-
-  it.each([
-    ['a callback', (queue, take) => queue.onMessage(take, { delivery: 'at-most-once' })],
-    ['a stream', (queue, take) => messages$(queue, { delivery: 'at-most-once' }).subscribe(take)],
-  ])('never lets %s take a message that a kill would lose', async (_, start) => {
-    const { run, sleep, shutDown } = await service();
-    const queue = new DistributedQueue(run.client, '/queue', { serializer: string });
-    const taken = [];
-    start(queue, (message) => taken.push(message));
-    await run.runFor(100);
-    await shutDown(() => queue.put('a').then(() => sleep(28_000)));
-    expect([taken, run.childrenAt('/queue').length]).toEqual([[], 1]);
-  });
-
-  it('delivers a message after 20 s for a resource that waits for it', async () => {
-    const { run, shutDown } = await service();
-    const queue = new DistributedQueue(run.client, '/queue', { serializer: string });
-    const delivered = new Promise((resolve) => queue.onMessage(resolve));
-    await run.runFor(100);
-    expect([await shutDown(() => queue.put('a').then(() => delivered)), run.childrenAt('/queue')]).toEqual([20, []]);
   });
 });

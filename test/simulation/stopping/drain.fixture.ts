@@ -2,7 +2,8 @@
 import { connected } from '../../support/recipes/clients.fixture.ts';
 
 export const forever = () => new Promise<never>(() => undefined);
-export const aborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEventListener('abort', resolve));
+export const aborted = (signal: AbortSignal) =>
+  new Promise((resolve) => (signal.aborted ? resolve(undefined) : signal.addEventListener('abort', resolve)));
 
 export async function stage(options = {}) {
   const warnings: string[] = [];
@@ -21,10 +22,11 @@ export async function stage(options = {}) {
   let zero = 0;
   /** In ms since the drain began, rounded so that round trips don't show. */
   const now = () => Math.round((run.world.nowMs - zero) / 250) * 250;
-  const drain = async (options = {}) => {
+  const time = async (code) => {
     zero = run.world.nowMs;
-    await run.perform(() => run.client.drain(options));
+    await run.perform(code);
     return now();
   };
-  return { run, errors, warnings, sleep, now, drain };
+  const drain = (options = {}) => time(() => run.client.drain(options));
+  return { run, errors, warnings, sleep, now, time, drain };
 }

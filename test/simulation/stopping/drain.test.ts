@@ -1,197 +1,21 @@
-/** `client.drain`, for each kind of work. A second client does the same work, and takes over. */
-import { mergeMap } from 'rxjs';
+/** What a drain does besides waiting for each kind of work: `ways-to-end.test.ts` has that. */
 import { describe, expect, it } from 'vitest';
-import type { CuratorFramework } from 'zookeeper-client-ts';
 import {
-  DistributedQueue,
-  InterProcessMultiLock,
   InterProcessMutex,
-  InterProcessReadWriteLock,
-  InterProcessSemaphoreMutex,
-  InterProcessSemaphoreV2,
-  JobQueue,
   LeaderLatch,
   LeaderSelector,
   lockManager,
-  oncePerPeriod,
   readSchedule,
   SimpleDistributedQueue,
   schedule,
-  shards,
-  string,
 } from 'zookeeper-recipes-ts';
-import { messages$ } from 'zookeeper-recipes-ts/rx';
 import { aborted, forever, stage } from './drain.fixture.ts';
+import { JOB, jobsOf, PLACES, queueOf } from './places.fixture.ts';
 
-type Work = (signal: AbortSignal) => Promise<unknown>;
-
-interface Place {
-  readonly start: (client: CuratorFramework, work: Work) => unknown;
-  /** Gives it something to do. */
-  readonly feed?: (client: CuratorFramework) => Promise<unknown>;
-  /** Nothing is left for the successor once it has ended. */
-  readonly isDoneOnce?: boolean;
-  /** Without a deadline: when its signal fires, and when the drain gives it up. */
-  readonly times: readonly [signalMs: number, endMs: number];
-}
-
-const jobsOf = (client: CuratorFramework, path = '/w') => new JobQueue<string>(client, path, { partitions: 1 });
-const queueOf = (client: CuratorFramework, path = '/w', more = {}) =>
-  new DistributedQueue(client, path, { serializer: string, errorPath: '/errors', ...more });
-let instances = 0;
-/** One failure or crash would end the job, or the message. */
-const JOB = { attempts: 1, maxCrashes: 1 };
-const MESSAGE = { maxAttempts: 1, maxCrashes: 1 };
-const job = { feed: (client) => jobsOf(client).add('a'), times: [25_000, 27_000] } as const;
-const message = { feed: (client) => queueOf(client).put('a'), times: [25_000, 27_000] } as const;
-const callback = { times: [0, 4000] } as const;
-const using = (lock) => ({ ...callback, start: (client, work) => lock(client).using(({ signal }) => work(signal)) });
-const settle = (held, work) => work(held.held.signal).then(held.ack, () => held.held.release());
-
-const PLACES: Record<string, Place> = {
-  'a job': { ...job, start: (client, work) => jobsOf(client).work(({ signal }) => work(signal), JOB) },
-  'a job of a loop': {
-    ...job,
-    async start(client, work) {
-      for await (const held of jobsOf(client).consume(JOB)) await work(held.signal).then(held.complete, held.fail);
-    },
-  },
-  'a message': { ...message, start: (c, work) => queueOf(c).onMessage((_, { held }) => work(held.signal), MESSAGE) },
-  'a message of a loop': {
-    ...message,
-    async start(client, work) {
-      for await (const held of queueOf(client).consume(MESSAGE)) await settle(held, work);
-    },
-  },
-  'a message of a stream': {
-    ...message,
-    ...callback,
-    start: (client, work) =>
-      messages$(queueOf(client), MESSAGE)
-        .pipe(mergeMap((held) => settle(held, work)))
-        .subscribe(),
-  },
-  'a tick': {
-    times: [0, 27_000],
-    isDoneOnce: true,
-    start: (client, work) =>
-      oncePerPeriod(client, '/w', 86_400_000, ({ signal }) => work(signal), { ...JOB, id: `instance ${++instances}` }),
-  },
-  'a mutex': using((client) => new InterProcessMutex(client, '/w')),
-  'a write lock': using((client) => new InterProcessReadWriteLock(client, '/w').writeLock),
-  'a lease': using((client) => new InterProcessSemaphoreV2(client, '/w', 1)),
-  'a semaphore mutex': using((client) => new InterProcessSemaphoreMutex(client, '/w')),
-  'a multi lock': using((client) => new InterProcessMultiLock(client, ['/w', '/x'])),
-  'a web lock': { ...callback, start: (c, work) => lockManager(c, '/w').request('a', ({ signal }) => work(signal)) },
-  'a lock of a view': using((client) => new InterProcessMutex(client.usingNamespace('w'), '/w')),
-  'a handle': {
-    times: [0, 1000],
-    async start(client, work) {
-      await using held = await new InterProcessMutex(client, '/w').acquire();
-      await work(held.signal);
-    },
-  },
-  'a selector': {
-    ...callback,
-    start: (client, work) =>
-      new LeaderSelector(client, '/w', { takeLeadership: (_, { signal }) => work(signal) }).autoRequeue().start(),
-  },
-  'a latch': {
-    ...callback,
-    start(client, work) {
-      const latch = new LeaderLatch(client, '/w');
-      latch.on('leader', ({ signal }) => work(signal));
-      latch.start();
-    },
-  },
-};
-
-/** Drains the first client during its work, and returns the times of what happened. */
-async function play(place: Place, options, behave: (signal: AbortSignal, sleep) => Promise<unknown>) {
-  const { run, errors, sleep, now, drain } = await stage();
-  const seen = { starts: 0, signal: undefined, successor: undefined, drained: 0, errors };
-  const start = (client, work) => void Promise.resolve(place.start(client, work)).catch(() => undefined);
-  await run.performElsewhere(async () => place.feed?.(run.other));
-  await run.perform(async () =>
-    start(run.client, (signal) => {
-      seen.starts++;
-      signal.addEventListener('abort', () => {
-        if (signal.reason.reason === 'INTERRUPTED') seen.signal = now();
-      });
-      return behave(signal, sleep);
-    }),
-  );
-  await run.runFor(300);
-  await run.performElsewhere(async () =>
-    start(run.other, () => {
-      seen.successor ??= now();
-      return forever();
-    }),
-  );
-  await run.runFor(200);
-  seen.drained = await drain(options);
-  await run.runFor(3000);
-  return seen;
-}
-
-describe.each(Object.entries(PLACES))('%s', (_, place) => {
-  const DEADLINE = { timeoutMs: 8000 };
-  const [signalMs, endMs] = place.times;
-  const once = { starts: 1, errors: [] };
-  const cleansUp = async (signal, sleep) => {
-    await aborted(signal);
-    await sleep(500);
-    signal.throwIfAborted();
-  };
-
-  it('ends undisturbed before the deadline', async () => {
-    const seen = await play(place, DEADLINE, (_signal, sleep) => sleep(5500));
-    expect(seen).toMatchObject({
-      ...once,
-      drained: 5000,
-      successor: place.feed || place.isDoneOnce ? undefined : 5000,
-    });
-    expect(seen.signal ?? 5000).toBe(5000);
-  });
-
-  it('gets its signal before the deadline, and passes on when it has cleaned up', async () => {
-    expect(await play(place, DEADLINE, cleansUp)).toEqual({ ...once, signal: 6000, drained: 6500, successor: 6500 });
-  });
-
-  it('passes on at the deadline if it hangs', async () => {
-    expect(await play(place, DEADLINE, forever)).toEqual({ ...once, signal: 6000, drained: 8000, successor: 8000 });
-  });
-
-  it(`gets its signal after ${signalMs} ms without a deadline`, async () => {
-    const at = signalMs + 500;
-    expect(await play(place, {}, cleansUp)).toEqual({ ...once, signal: signalMs, drained: at, successor: at });
-  });
-
-  it(`passes on after ${endMs} ms without a deadline if it hangs`, async () => {
-    expect(await play(place, {}, forever)).toEqual({ ...once, signal: signalMs, drained: endMs, successor: endMs });
-  });
-});
-
-describe('the work for a key of shards, which never ends without its signal,', () => {
-  const DEADLINE = { timeoutMs: 8000 };
-  const cleansUp = (signal, sleep) => aborted(signal).then(() => sleep(500));
-
-  it.each([
-    ['passes on when it has cleaned up', {}, cleansUp, 500],
-    ['gets its signal at once also with a deadline', DEADLINE, cleansUp, 500],
-    ['passes on after 4000 ms if it hangs', {}, forever, 4000],
-    ['passes on at the deadline if it hangs', DEADLINE, forever, 8000],
-  ])('%s', async (_, options, behave, endMs) => {
-    // The first instance has the key, and the second is still settling when the drain begins.
-    const start = (client, work) =>
-      shards(client, '/w', { keys: ['a'], settleMs: 250 }, (_key, { signal }) => work(signal));
-    const seen = await play({ ...callback, start }, options, behave);
-    expect(seen).toEqual({ starts: 1, errors: [], signal: 0, drained: endMs, successor: endMs });
-  });
-});
+const FED = Object.entries(PLACES).filter(([, { feed }]) => feed);
 
 describe('a drain', () => {
-  it.each(Object.entries(PLACES).filter(([, { feed }]) => feed))('takes no more of: %s', async (_, place) => {
+  it.each(FED)('takes no more of: %s', async (_, place) => {
     const { run, sleep, drain } = await stage();
     let starts = 0;
     for (let count = 0; count < 5; count++) await run.performElsewhere(() => place.feed(run.other));
@@ -200,10 +24,6 @@ describe('a drain', () => {
     expect([await drain(), starts]).toEqual([500, 1]);
     await run.runFor(5000);
     expect(starts).toBe(1);
-  });
-
-  it.each(['a job', 'a message'])('gives back %s that returns after its signal: it may be unfinished', async (name) => {
-    expect(await play(PLACES[name], { timeoutMs: 4000 }, aborted)).toMatchObject({ successor: 3000, errors: [] });
   });
 
   it('completes a job and a message that never look at their signals, and end just in time', async () => {
@@ -275,18 +95,46 @@ describe('a drain', () => {
     ]);
   });
 
-  it.each(['a job', 'a message'])('counts no attempt for %s that its lock has stopped', async (name) => {
-    const start = (client, work) =>
-      PLACES[name].start(client, () => new InterProcessMutex(client, '/lock').using(({ signal }) => work(signal)));
-    const stops = (signal) => aborted(signal).then(() => signal.throwIfAborted());
-    expect(await play({ ...PLACES[name], start }, {}, stops)).toMatchObject({ successor: 0, errors: [] });
+  describe.each([
+    ['a callback', (client, work) => new InterProcessMutex(client, '/lock').using(work)],
+    ['a handle', (client, work) => PLACES['a handle'].start(client.usingNamespace('lock'), work)],
+  ])('with the lock of %s', (_, withLock) => {
+    it.each(FED)('inside %s fires its signal only with that of the work, and counts no attempt', async (_, place) => {
+      const { run, errors, now, drain } = await stage();
+      const seen = {};
+      await run.performElsewhere(() => place.feed(run.other));
+      const stops = ({ signal }) =>
+        aborted(signal).then(() => {
+          seen.signal = now();
+          signal.throwIfAborted();
+        });
+      await run.perform(async () => void place.start(run.client, () => withLock(run.client, stops)));
+      await run.runFor(500);
+      await drain({ timeoutMs: 8000 });
+      await run.performElsewhere(async () => void place.start(run.other, async () => (seen.successor = now())));
+      await run.runFor(1000);
+      expect([seen, errors]).toEqual([{ signal: 6000, successor: 6000 }, []]);
+    });
+
+    it('beside a job fires its signal at once', async () => {
+      const { run, sleep, now, drain } = await stage();
+      await run.perform(() => jobsOf(run.client).add('a'));
+      jobsOf(run.client).work(() => sleep(5500));
+      const signalled = withLock(run.client, ({ signal }) => aborted(signal)).then(now);
+      await run.runFor(500);
+      expect([await drain(), await signalled]).toEqual([5000, 0]);
+    });
   });
 
-  it('keeps the lock of a job for as long as it waits for that job', async () => {
-    const start = (client, work) =>
-      jobsOf(client).work(() => new InterProcessMutex(client, '/lock').using(({ signal }) => work(signal)));
-    const seen = await play({ ...job, start }, {}, (_signal, sleep) => sleep(10_500));
-    expect(seen).toMatchObject({ drained: 10_000, successor: undefined, errors: [] });
+  it('keeps a lock that is never released for as long as a job runs, which may need it', async () => {
+    const { run, sleep, drain } = await stage();
+    await run.perform(() =>
+      Promise.all([jobsOf(run.client).add('a'), new InterProcessMutex(run.client, '/l').acquire()]),
+    );
+    jobsOf(run.client).work(() => sleep(5500));
+    await run.runFor(500);
+    const line = sleep(4500).then(() => run.childrenAt('/l').length);
+    expect([await drain(), await line, run.childrenAt('/l')]).toEqual([5000, 1, []]);
   });
 
   it('ends although loops take their locks again and again', async () => {
@@ -380,16 +228,17 @@ describe('a drain', () => {
     expect(run.childrenAt('/w')).toEqual([]);
   });
 
-  it('follows the earliest deadline, and ends when the client closes', async () => {
-    for (const [cut, at] of [
-      [(client) => client.drain({ timeoutMs: 1000 }), 2000],
-      [(client) => client.close(), 1000],
-    ]) {
-      const { run, sleep, drain } = await stage();
-      await run.perform(() => new InterProcessMutex(run.client, '/w').acquire());
-      void sleep(1000).then(() => cut(run.client));
-      expect(await drain({ timeoutMs: 8000 })).toBe(at);
-    }
+  it.each([
+    ['an earlier deadline', (client) => client.drain({ timeoutMs: 1000 }), 2000],
+    ['that of a close', (client) => client.close({ timeoutMs: 1000 }), 2000],
+    ['no later deadline', (client) => client.drain({ timeoutMs: 20_000 }), 8000],
+    ['not the default of a close', (client) => client.close(), 8000],
+  ])('follows %s', async (_, cut, at) => {
+    const { run, sleep, drain } = await stage();
+    void new InterProcessMutex(run.client, '/w').using(forever);
+    await run.runFor(100);
+    void sleep(1000).then(() => cut(run.client));
+    expect(await drain({ timeoutMs: 8000 })).toBe(at);
   });
 
   it('does not wait for a handle that was lost and never released', async () => {
