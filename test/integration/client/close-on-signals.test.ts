@@ -116,6 +116,29 @@ describe('closeOnSignals', () => {
     expect(result).toEqual({ code: null, endedBy: 'SIGTERM', output: 'ready\nSTARTED\n', isAlive: false });
   });
 
+  it('lets an HTTP server answer a request that takes a lock', async () => {
+    const service = `const http = (await import('node:http')).createServer(async (_, response) => {
+        await new Promise((resolve) => process.once('SIGTERM', resolve) && begin());
+        await sleep(300);
+        await recipes.lockManager(client, '/locks').request('a', () => console.log('locked'));
+        response.end();
+      });
+      const { promise: begun, resolve: begin } = Promise.withResolvers();
+      closeOnSignals(() => process.exit(7), client, http);
+      http.listen(0, '127.0.0.1', () => fetch('http://127.0.0.1:' + http.address().port));
+      await begun;`;
+    expect(await stop(service, 'SIGTERM')).toMatchObject({ code: 7, output: 'ready\nlocked\n', isAlive: false });
+  });
+
+  it('waits for a callback in which it was called', async () => {
+    const inside = `await new Promise((ready) => recipes.lockManager(client, '/locks').request('a', async ({ signal }) => {
+        ready(closeOnSignals(client));
+        await sleep(60_000, undefined, { signal }).catch(() => sleep(300));
+        console.log('cleaned up');
+      }));`;
+    expect(await stop(inside, 'SIGTERM')).toMatchObject({ output: 'ready\ncleaned up\n', isAlive: false });
+  });
+
   it('calls functions, and disposes', async () => {
     const resources = "() => console.log('called'), { async [Symbol.asyncDispose]() { console.log('disposed') } }";
     const { output } = await stop(`closeOnSignals(client, ${resources});`, 'SIGTERM');

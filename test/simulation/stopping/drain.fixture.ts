@@ -22,7 +22,7 @@ export async function stage(options = {}) {
   let zero = 0;
   /** In ms since the drain began, rounded so that round trips don't show. */
   const now = () => Math.round((run.world.nowMs - zero) / 250) * 250;
-  const time = async (code) => {
+  const time = async (code: () => unknown) => {
     zero = run.world.nowMs;
     await run.perform(code);
     return now();

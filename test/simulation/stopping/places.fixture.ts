@@ -15,14 +15,18 @@ import {
   lockManager,
   migrate,
   oncePerPeriod,
+  type Ownership,
+  type QueueMessage,
   shards,
   string,
 } from 'zookeeper-recipes-ts';
 import { messages$ } from 'zookeeper-recipes-ts/rx';
 
+type Work = (held: { readonly signal: AbortSignal }) => Promise<unknown>;
+
 export interface Place {
   /** Returns the recipe, if the program can close that. */
-  readonly start: (client: CuratorFramework, work: (held: { signal: AbortSignal }) => Promise<unknown>) => unknown;
+  readonly start: (client: CuratorFramework, work: Work) => unknown;
   /** Gives it something to do. */
   readonly feed?: (client: CuratorFramework) => Promise<unknown>;
   /** How a drain treats it. */
@@ -40,11 +44,11 @@ export const queueOf = (client: CuratorFramework, path = '/w', more = {}) =>
 /** One failure or crash would end the job, or the message. */
 export const JOB = { attempts: 1, maxCrashes: 1 };
 const MESSAGE = { maxAttempts: 1, maxCrashes: 1 };
-const job = { kind: 'job', isDoneOnce: true, feed: (client) => jobsOf(client).add('a') } as const;
-const message = { kind: 'job', isDoneOnce: true, feed: (client) => queueOf(client).put('a') } as const;
+const job = { kind: 'job', isDoneOnce: true, feed: (client: CuratorFramework) => jobsOf(client).add('a') } as const;
+const message = { kind: 'job', isDoneOnce: true, feed: (client: CuratorFramework) => queueOf(client).put('a') } as const;
 const election = { kind: 'callback', isElection: true } as const;
-const using = (lock) => ({ kind: 'callback', start: (client, work) => lock(client).using(work) }) as const;
-const settle = (message, work) => work(message.held).then(message.ack, () => message.held.release());
+const using = (lock: (client: CuratorFramework) => { using(work: Work): unknown }): Place => ({ kind: 'callback', start: (client, work) => lock(client).using(work) });
+const settle = (message: QueueMessage<string>, work: Work) => work(message.held as Ownership).then(() => message.ack(), () => message.held?.release());
 let instances = 0;
 
 export const PLACES: Record<string, Place> = {
@@ -56,7 +60,7 @@ export const PLACES: Record<string, Place> = {
       for await (const held of jobsOf(client).consume(JOB)) await work(held).then(held.complete, held.fail);
     },
   },
-  'a message': { ...message, start: (client, work) => queueOf(client).onMessage((_, { held }) => work(held), MESSAGE) },
+  'a message': { ...message, start: (client, work) => queueOf(client).onMessage((_, { held }) => work(held as Ownership), MESSAGE) },
   'a message of a loop': {
     ...message,
     isLoop: true,
