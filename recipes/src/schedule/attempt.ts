@@ -10,7 +10,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { runWork } from '../call/run-work.ts';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
-import { isInterruption, type Ownership } from '../ownership/ownership.ts';
+import { inside, isInterruption, type Ownership } from '../ownership/ownership.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import { RecipeLoop, sleepFor } from '../waiting/recipe-loop.ts';
 import type { Overruns } from './overruns.ts';
@@ -20,6 +20,8 @@ import type { OpenTick, StoredError } from './schedule-znodes.ts';
 /** What a schedule does at each tick. */
 export interface Task {
   readonly work: (leadership: Ownership, tick: Date) => unknown;
+  /** The work returns only if it is done, even after its signal has fired. */
+  readonly isAllOrNothing?: boolean | undefined;
   /** Whether the job of an earlier tick is unfinished. The present tick is then skipped. */
   readonly isUnfinished?: ((tick: Date, signal: AbortSignal) => Promise<boolean>) | undefined;
 }
@@ -130,7 +132,7 @@ export class Attempt {
   }
 
   async #call(lastTick: number | undefined): Promise<Ending> {
-    const { work, isUnfinished } = this.#scope.task;
+    const { work, isAllOrNothing, isUnfinished } = this.#scope.task;
     const { signal } = this.#leadership;
     const { tick } = this.#state.open;
     try {
@@ -141,7 +143,11 @@ export class Attempt {
         }
       }
       const call = () => work(this.#leadership, new Date(tick));
+      // All ticks of a leader share its signal.
+      const readsBefore = inside.readsOf(this.#leadership);
       await callHandler(this.#scope.client.clock, () => runWork(call, this.#leadership), this.#toHandler);
+      if (!isAllOrNothing && inside.hasHeardEnd(this.#leadership, readsBefore))
+        return { outcome: 'interrupted', durationMs: this.#elapsedMs };
       return { outcome: 'done', durationMs: this.#elapsedMs, lastJob: isUnfinished && tick };
     } catch (thrown) {
       return isInterruption(signal, thrown)
@@ -180,7 +186,7 @@ export class Attempt {
       if (elapsedMs >= overruns.limitMs(begun.startedAt)) {
         overruns.onReport(begun.startedAt, elapsedMs);
         // Without the leadership it may hold up nothing, because another instance can lead.
-        const harm = this.#leadership.isHeld() ? 'and holds up later ticks' : 'and has not obeyed its signal';
+        const harm = inside.isHeld(this.#leadership) ? 'and holds up later ticks' : 'and has not obeyed its signal';
         const { line } = aboutTick(path, open, `has been running for ${Math.round(elapsedMs / 1_000)} s, ${harm}`);
         const error = new RecipeStateError(`${line}: timeoutMs can limit it`, { path });
         client.reportError(error, aboutTick(path, open, `is late in attempt ${open.attempts + 1}`));

@@ -19,8 +19,8 @@ const OPTIONS = optionNames<'id' | keyof typeof POLICY_OPTIONS>({ id: true, ...P
  *
  * If `work` throws, the client emits `error`, and the work is retried in the same period after a growing pause. Periods
  * are skipped if no process was running, or if earlier work outlasted them. If the leader crashes or loses leadership
- * during the work, the next leader starts it again. When `leadership.signal` fires, finish soon, or throw to mark the
- * work as not done. Protect writes that must not repeat with `leadership.transaction` or the token. If `work` returns an
+ * during the work, the next leader starts it again. When `leadership.signal` fires, return or throw soon: the work
+ * then runs again. Protect writes that must not repeat with `leadership.transaction` or the token. If `work` returns an
  * Observable, the period is done when that completes, and the signal unsubscribes.
  *
  * A period is given up only at the `attempts` or `maxCrashes` that you pass, or by an `UnrecoverableError`.

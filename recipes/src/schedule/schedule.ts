@@ -84,8 +84,8 @@ const OPTIONS = withHabits(
  *
  * If `work` throws, the client emits `error`, and the tick is retried after a growing pause. If the leader crashes during
  * the work, the next leader starts it again. Unless `catchUp` is `all`, a later tick replaces one that is not done. When
- * `leadership.signal` fires, finish soon, or throw to mark the work as not done. That counts as no attempt.
- * If `work` returns an Observable, the tick is done when that completes. The signal unsubscribes, which counts as such a throw.
+ * `leadership.signal` fires, return or throw soon. The tick then runs again, and that counts as no attempt.
+ * If `work` returns an Observable, the tick is done when that completes. The signal unsubscribes, which counts as a throw.
  *
  * A tick is given up at its `attempts` or `maxCrashes`, or when it throws an `UnrecoverableError`. Later ticks still run.
  * If a run holds up three ticks, or one for a minute, the leader emits a `RecipeStateError`, ever more rarely.

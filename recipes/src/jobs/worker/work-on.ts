@@ -10,6 +10,7 @@ import type { RunningJob } from './running-job.ts';
 
 /**
  * Does a job. What it returns is the job's result. If it throws, the attempt has failed.
+ * If it has read `job.signal`, and returns after that has fired, the job is not done, and runs again.
  * It may return an Observable. Its last value is then the job's result, and its error fails the attempt.
  * `job.signal` unsubscribes, and the job is then not done.
  * @inline
@@ -34,7 +35,7 @@ export function workOn<T, Result>(
   };
   // A completion that the server refuses fails the attempt.
   const complete = (result: Result): Promise<void> =>
-    running.hasHeardInterruption ? running.release() : running.complete(result).catch(fail);
+    running.isInterrupted ? running.release() : running.complete(result).catch(fail);
   return new Promise((resolve) => {
     running.onTakenAway = () => resolve(undefined);
     // By the type of `work`, both its result and the values of its Observable are a `Result`.

@@ -55,7 +55,8 @@ export class LockedItem<T> implements Taken<QueueMessage<T>>, Leavable {
     const { path, items, failed } = won;
     const onProgress = () => this.onSettled?.();
     const onFailure = () => this.onFailure?.();
-    this.#znode = new ZnodeInHand({ path, items, failed, held, settle, onProgress, onFailure, hasErrorPath, calls });
+    const callbacks = { settle, onProgress, onFailure, handedOut: () => this.#handedOut };
+    this.#znode = new ZnodeInHand({ path, items, failed, held, hasErrorPath, calls, ...callbacks });
     this.#lock = lock;
     this.hasLimit = lock.hasLimit;
     this.trials = lock.trials;

@@ -5,7 +5,7 @@
 
 import type { CallLimit, LimitedCalls } from '../../call/limited-call.ts';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
-import type { Ownership } from '../../ownership/ownership.ts';
+import { inside, type Ownership } from '../../ownership/ownership.ts';
 import type { TraceHeaders } from '../../serializer/trace.ts';
 
 /** A message of a queue. Settle it with one of its methods. Until then it counts against `prefetch`. */
@@ -26,18 +26,22 @@ export interface QueueMessage<T> {
    * znode holds several messages, all but the last resolve at once. A crash before the last one redelivers them all.
    * Does nothing with `at-most-once`. A limit ends only the wait: the acknowledgement goes on.
    *
-   * @throws OwnershipLostError if the lock was lost, so that the message is delivered again; SessionFailedError or
+   * If you have read `held.signal` and it has fired, the work may be unfinished. This then gives the message back, and
+   * rejects with the signal's reason.
+   *
+   * @throws OwnershipLostError if the message is delivered again; SessionFailedError or
    *   ConnectionLossError if the outcome is unknown
    */
   ack(options?: CallLimit): Promise<void>;
   /**
    * Moves the message to a new znode at the end of the queue, with the same priority or due time. Resolves and rejects
    * like {@link ack}. With `maxAttempts` it counts a failed attempt instead: the message keeps its place and returns
-   * after a pause, or goes to `errorPath`.
+   * after a pause, or goes to `errorPath`. If you have read `held.signal` and it has fired, it only gives the message back.
    */
   requeue(options?: CallLimit): Promise<void>;
   /**
-   * Moves the message to the queue's `errorPath`. Resolves and rejects like {@link ack}.
+   * Moves the message to the queue's `errorPath`. Resolves and rejects like {@link ack}. If you have read `held.signal`
+   * and it has fired, it only gives the message back.
    * @throws RecipeStateError if the queue has none
    */
   reject(options?: CallLimit): Promise<void>;
@@ -70,6 +74,8 @@ export interface ZnodeInHandOptions<T> {
   readonly hasErrorPath: boolean;
   /** How many attempts have failed, as far as the znode counts them. */
   readonly failed?: number | undefined;
+  /** How many of the messages a consumer with a lock has received so far. */
+  readonly handedOut?: (() => number) | undefined;
   /** Without it, the messages ignore limits. */
   readonly calls?: LimitedCalls | undefined;
   /** Called when a message is settled, and others are not. */
@@ -91,6 +97,8 @@ export class ZnodeInHand<T> {
   readonly #options: ZnodeInHandOptions<T>;
   /** By message index. */
   readonly #verdicts = new Map<number, Verdict>();
+  /** The indexes of the messages whose work has ended after the signal. They get no verdict. */
+  readonly #interrupted = new Set<number>();
   #settling: Promise<void> | undefined;
   /** How many verdicts settle the znode. */
   #expected: number;
@@ -141,12 +149,20 @@ export class ZnodeInHand<T> {
   }
 
   async #decide(index: number, verdict: Verdict): Promise<void> {
-    const { path, hasErrorPath, settle } = this.#options;
+    const { path, held, hasErrorPath, settle } = this.#options;
     const earlier = this.#verdicts.get(index) ?? verdict;
     if (earlier !== verdict)
       throw new RecipeStateError(`the message was settled by ${earlier} before: ${path}`, { path });
     if (verdict === 'reject' && !hasErrorPath)
       throw new RecipeStateError(`the queue has no errorPath for what is rejected: ${path}`, { path });
+    // Interrupted work is neither done nor failed.
+    if (held !== undefined && !this.#verdicts.has(index) && inside.hasHeardEnd(held)) {
+      this.#interrupted.add(index);
+      // The lock stays while another message of the znode is being processed.
+      if (this.settled + this.#interrupted.size >= (this.#options.handedOut?.() ?? 0)) await held.release();
+      if (verdict === 'ack') throw held.signal.reason;
+      return;
+    }
     this.#verdicts.set(index, verdict);
     if (verdict !== 'ack') this.#options.onFailure?.();
     if (this.#verdicts.size < this.#expected) return this.#options.onProgress?.();
