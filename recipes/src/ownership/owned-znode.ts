@@ -19,7 +19,7 @@ import {
 } from 'zookeeper-client-ts';
 import { bookkeeping } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
-import { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership.ts';
+import { inside, Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership.ts';
 
 export interface OwnedZnodeOptions {
   /** The holder's name. */
@@ -218,7 +218,7 @@ export class OwnedZnode {
   }
 
   #isHeld(): boolean {
-    for (const handle of this.#handles) if (handle.isHeld()) return true;
+    for (const handle of this.#handles) if (inside.isHeld(handle)) return true;
     return false;
   }
 
