@@ -1,5 +1,5 @@
 /** Limits on how long a recipe waits for its cleanup when the servers do not respond. */
-import type { CuratorFramework } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
 import { canWrite } from './outage.ts';
 
@@ -72,4 +72,14 @@ export function doneWithinLimit(
     else if (signal !== undefined) stops.push(onAbort(signal, () => giveUpAfter(0)));
     cleanUp.finally(stopWaiting).then(resolve, (error: unknown) => onFailure(error));
   });
+}
+
+/**
+ * For a loop that begins now: returns whether an error only says that the client has been closed since, which ends the loop
+ * normally. A loop that begins on a closed client fails, so that a program which begins again can't spin. So does one whose
+ * client ends with the session of a `withSession`.
+ */
+export function toCloseTest(client: CuratorFramework): (error: unknown) => boolean {
+  const wasOpen = client.lifecycle !== 'STOPPED';
+  return (error) => wasOpen && hasCode(error, 'CLIENT_CLOSED') && client.watchScope.connection.lifecycle === 'STOPPED';
 }
