@@ -126,6 +126,7 @@ class ChangeIterator<Change> implements AsyncIterator<Change, undefined> {
     if (signal !== undefined) this.#forgetSignal = onAbort(signal, () => this.#fail(signal.reason));
     this.#subscription = new WatchSubscription(this.#scope, this.#makeView(), {
       onUpdate: () => this.#answer(),
+      onEnd: () => void this.return(),
       onFailure: (error) => this.#fail(error),
     });
   }

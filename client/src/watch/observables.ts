@@ -5,7 +5,7 @@
 import { defer, filter, map, Observable } from 'rxjs';
 import { outsideLocks } from '../async-scopes.ts';
 import type { ConnectionState } from '../connection-state.ts';
-import { hasCode, InvalidArgumentError } from '../errors.ts';
+import { ClientClosedError, InvalidArgumentError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';
 import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
 import type { WatchStreamOptions } from './change-stream.ts';
@@ -23,7 +23,8 @@ import { childrenAspect, dataAspect, existenceAspect, ZnodeView } from './znode-
  * with its old and new value, across lost connections and sessions. Streams complete when the client closes. They fail
  * with permanent errors such as `NoAuthError`.
  *
- * A stream also fails with `IllegalStateError` if the client was never started, with `FrameTooLargeError` if data is
+ * A stream also fails with `IllegalStateError` if the client was never started, with `ClientClosedError` if it was closed
+ * before the subscription, with `FrameTooLargeError` if data is
  * too large, and with `SessionFailedError` when its `withSession` is over. Paths are relative to the client's
  * namespace. No stream names the `_c_<uuid>-write` children of updates; `children$` may show them as a change without
  * names.
@@ -111,14 +112,16 @@ export function watch(client: WatchingClient, path: string, options: WatchedZnod
 
 /**
  * The connection states of a client: the present one first, if there is any, then each as it comes. Completes when the
- * client is closed, or with the session of a `withSession`.
+ * client is closed, or with the session of a `withSession`. A later subscription fails.
  */
 export function states(client: WatchingClient): Observable<ConnectionState> {
   const scope = scopeOf(client);
   return new Observable((subscriber) => {
     const { connection, session } = scope;
     const complete = () => outsideLocks(() => subscriber.complete());
-    if (connection.lifecycle === 'STOPPED' || session?.signal.aborted) return complete();
+    const fail = (error: unknown) => outsideLocks(() => subscriber.error(error));
+    if (connection.lifecycle === 'STOPPED') return fail(new ClientClosedError('the client is closed'));
+    if (session?.signal.aborted) return fail(session.signal.reason);
     // Start with the last delivered state. The current state may be ahead of it, which would skip or repeat a state.
     const { lastDelivered } = connection;
     if (lastDelivered !== undefined) outsideLocks(() => subscriber.next(lastDelivered));
@@ -160,8 +163,8 @@ function toObservable<Change>(scope: WatchScope, makeView: () => WatchView<Chang
             subscriber.next(change);
           }
         }),
-      onFailure: (error) =>
-        outsideLocks(() => (hasCode(error, 'CLIENT_CLOSED') ? subscriber.complete() : subscriber.error(error))),
+      onEnd: () => outsideLocks(() => subscriber.complete()),
+      onFailure: (error) => outsideLocks(() => subscriber.error(error)),
     });
     return () => {
       // Never rejects; nobody can wait for it.

@@ -1,5 +1,16 @@
-import { distinctUntilChanged, filter, firstValueFrom, map, type Observable, of, switchMap } from 'rxjs';
-import { joinPath } from 'zookeeper-client-ts';
+import {
+  catchError,
+  distinctUntilChanged,
+  EMPTY,
+  filter,
+  firstValueFrom,
+  map,
+  type Observable,
+  of,
+  switchMap,
+  throwError,
+} from 'rxjs';
+import { hasCode, joinPath } from 'zookeeper-client-ts';
 import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { type WatchingClient, watch } from 'zookeeper-client-ts/rx';
 import { lineUp } from '../ownership/contender-names.ts';
@@ -25,7 +36,8 @@ export function watchLeader(
   const { plainName } = options;
   checkPlainName(plainName);
   const statOf = async (name: string) =>
-    (await firstValueFrom(watch(client, joinPath(path, name)).exists$, { defaultValue: undefined }))?.stat;
+    (await firstValueFrom(watch(client, joinPath(path, name)).exists$.pipe(endIfClosed()), { defaultValue: undefined }))
+      ?.stat;
   return watch(client, path).children$.pipe(
     switchMap(({ children, stat }) => {
       // This sorts the znodes of selectors too.
@@ -44,4 +56,9 @@ const watchParticipant = (client: WatchingClient, path: string): Observable<Part
     map(({ node }) => node),
     filter((node) => node !== undefined),
     map((node) => ({ id: node.text(), isLeader: true })),
+    endIfClosed(),
   );
+
+/** An inner stream may begin just after the client has closed. */
+const endIfClosed = <T>() =>
+  catchError<T, Observable<never>>((error) => (hasCode(error, 'CLIENT_CLOSED') ? EMPTY : throwError(() => error)));

@@ -1,6 +1,6 @@
 /** The events of a job queue, and the states of one job, as Observables. */
-import { catchError, EMPTY, Observable, throwError } from 'rxjs';
-import { hasCode } from 'zookeeper-client-ts';
+import { Observable } from 'rxjs';
+import { ClientClosedError } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
 import { toObservable } from '../call/to-observable.ts';
 import type { JobInfo } from './inspect/job-info.ts';
@@ -11,24 +11,30 @@ export type JobEvent<T, Result = unknown> =
   | { readonly type: 'done'; readonly job: JobInfo<T, Result>; readonly result: Result }
   | { readonly type: 'retrying' | 'failed'; readonly job: JobInfo<T, Result>; readonly error: unknown };
 
-/** The events `done`, `retrying` and `failed` of this object, from the subscription on. Completes when it is closed. */
+/**
+ * The events `done`, `retrying` and `failed` of this object, from the subscription on. Completes when the queue or its
+ * client is closed. A later subscription fails.
+ */
 export function jobEvents$<T, Result>(queue: JobQueue<T, Result>): Observable<JobEvent<T, Result>> {
   return new Observable((subscriber) => {
     subscriber.add(queue.on('done', (job, result) => subscriber.next({ type: 'done', job, result })));
     subscriber.add(queue.on('retrying', (job, error) => subscriber.next({ type: 'retrying', job, error })));
     subscriber.add(queue.on('failed', (job, error) => subscriber.next({ type: 'failed', job, error })));
-    const closed = storesOfQueues.get(queue)?.closed;
-    if (closed?.aborted) subscriber.complete();
-    else if (closed !== undefined) subscriber.add(onAbort(closed, () => subscriber.complete()));
+    const store = storesOfQueues.get(queue);
+    if (store === undefined) return;
+    const { client, path, closed } = store;
+    closed.throwIfAborted();
+    if (client.lifecycle === 'STOPPED') throw new ClientClosedError(`the client of ${path} is closed`, { path });
+    subscriber.add(onAbort(closed, () => subscriber.complete()));
+    subscriber.add(
+      client.on('lifecycle', (lifecycle) => {
+        if (lifecycle === 'STOPPED') subscriber.complete();
+      }),
+    );
   });
 }
 
-/**
- * What `watchJob` yields. Each subscription follows the job on its own, and unsubscribing ends that.
- * Like the other watch streams, it completes when the client is closed.
- */
+/** What `watchJob` yields. Each subscription follows the job on its own, and unsubscribing ends that. */
 export function watchJob$<T, Result>(queue: JobQueue<T, Result>, id: string): Observable<JobInfo<T, Result>> {
-  return toObservable(() => queue.watchJob(id)).pipe(
-    catchError((error: unknown) => (hasCode(error, 'CLIENT_CLOSED') ? EMPTY : throwError(() => error))),
-  );
+  return toObservable(() => queue.watchJob(id));
 }

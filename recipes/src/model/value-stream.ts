@@ -1,5 +1,4 @@
 /** The values of a model, made from one of the client's streams. */
-import { hasCode } from 'zookeeper-client-ts';
 
 /** Returns the value to emit for a state, or undefined to emit nothing. Its error ends the stream. */
 type Step<State, T> = (state: State) => { readonly value: T } | undefined;
@@ -28,7 +27,7 @@ export function valueStream<State, T>(states: AsyncIterable<State>, start: () =>
         } catch (error) {
           // The caller gets the error without waiting for the watch to be removed. That never rejects.
           void end();
-          if (!hasCode(error, 'CLIENT_CLOSED')) throw error;
+          throw error;
         }
         return END;
       }

@@ -5,6 +5,7 @@
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
+import { toCloseTest } from '../../waiting/closing.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { canWrite } from '../../waiting/outage.ts';
 import { AGAIN, done, type Next, PAUSE, RecipeLoop, SLEEP } from '../../waiting/recipe-loop.ts';
@@ -32,6 +33,7 @@ export class JobWatch<T, Result> implements AsyncIterator<JobInfo<T, Result>, un
   readonly #loop: RecipeLoop;
   readonly #watches: OneShotWatches;
   readonly #ending = new AbortController();
+  readonly #isClose: (error: unknown) => boolean;
   /** Where the job was last seen. */
   #path: string | undefined;
   #yielded: string | undefined;
@@ -41,6 +43,7 @@ export class JobWatch<T, Result> implements AsyncIterator<JobInfo<T, Result>, un
   constructor(scope: WatchScope<T, Result>, id: string) {
     this.#scope = scope;
     this.#id = id;
+    this.#isClose = toCloseTest(scope.client);
     this.#loop = new RecipeLoop(scope.client, scope.path);
     this.#watches = new OneShotWatches(scope.client, this.#loop.wake);
   }
@@ -77,7 +80,7 @@ export class JobWatch<T, Result> implements AsyncIterator<JobInfo<T, Result>, un
       const wasEnded = ending.aborted;
       this.#end();
       signal?.throwIfAborted();
-      if (wasEnded) return DONE;
+      if (wasEnded || this.#isClose(error)) return DONE;
       throw error;
     } finally {
       for (const stop of stops) stop?.();
