@@ -46,7 +46,10 @@ const job = { feed: (client) => jobsOf(client).add('a'), times: [25_000, 27_000]
 const message = { feed: (client) => queueOf(client).put('a'), times: [25_000, 27_000] } as const;
 const callback = { times: [0, 4000] } as const;
 const using = (lock) => ({ ...callback, start: (client, work) => lock(client).using(({ signal }) => work(signal)) });
-const settle = (held, work) => work(held.held.signal).then(held.ack, () => held.held.release());
+const settle = (held, work) =>
+  work(held.held.signal)
+    .then(() => held.ack())
+    .catch(() => held.held.release());
 
 const PLACES: Record<string, Place> = {
   'a job': { ...job, start: (client, work) => jobsOf(client).work(({ signal }) => work(signal), JOB) },
