@@ -90,7 +90,7 @@ const OPTIONS = withHabits(
  * A tick is given up at its `attempts` or `maxCrashes`, or when it throws an `UnrecoverableError`. Later ticks still run.
  * If a run holds up three ticks, or one for a minute, the leader emits a `RecipeStateError`, ever more rarely.
  *
- * Work that returns counts as done, also after `stop()`, and after an outage of any length that the session survives.
+ * Work that never reads the signal is done when it returns, also after `stop()`, or an outage that the session survives.
  * If the servers refuse to record it, the client emits `error`. The leader then stays and retries each second, so that
  * nobody repeats the work. If the client is closed during the work, another instance starts it again.
  *
