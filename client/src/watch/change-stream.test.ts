@@ -48,13 +48,14 @@ describe('an async iterator', () => {
     expect(server.watches).toEqual([]);
   });
 
-  it('rejects with ClientClosedError when the client is closed', async () => {
+  it('ends when the client is closed, and rejects if it begins after that', async () => {
     const { client, server, iterator } = await iterating();
     await iterator.next();
     await iterator.next();
     await client.close();
     await server.clock.settle();
-    await expect(iterator.next()).rejects.toBeInstanceOf(ClientClosedError);
+    expect(await iterator.next()).toEqual({ done: true, value: undefined });
+    await expect(client.watch('/a')[Symbol.asyncIterator]().next()).rejects.toBeInstanceOf(ClientClosedError);
   });
 
   it('with a signal that has fired does nothing', async () => {

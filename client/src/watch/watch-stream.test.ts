@@ -331,7 +331,7 @@ describe('a stream', () => {
     ]);
   });
 
-  it('ends when the client is closed, and fails when it was never started', async () => {
+  it('ends when the client is closed, and fails when it was closed before or never started', async () => {
     const { server, client } = await started({ paths: ['/a'] });
     const listener = listen(inWords);
     watch(client, '/a').data$.subscribe(listener);
@@ -345,7 +345,7 @@ describe('a stream', () => {
     watch(client, '/a').data$.subscribe(late);
     watch(build(server), '/a').data$.subscribe(late);
     await server.clock.settle();
-    expect(late.heard().sort()).toEqual(['IllegalStateError', 'complete']);
+    expect(late.heard().sort()).toEqual(['ClientClosedError', 'IllegalStateError']);
   });
 
   it('tells what was written, of a client that compresses, and of data that are not compressed what is stored', async () => {
@@ -484,6 +484,6 @@ describe('states', () => {
     states(client).subscribe(late);
     expect(early.heard()).toEqual(['CONNECTED', 'SUSPENDED', 'RECONNECTED', 'complete']);
     expect(gone.heard()).toEqual(['CONNECTED']);
-    expect(late.heard()).toEqual(['complete']);
+    expect(late.heard()).toEqual(['ClientClosedError']);
   });
 });

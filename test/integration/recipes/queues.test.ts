@@ -607,9 +607,8 @@ describe('delivery at-least-once', () => {
     const waiting = consumerOf(other, { prefetch: 2 });
     await takeOne(waiting);
     const last = waiting.next();
-    last.catch(() => undefined);
     await client.close();
-    await expect(last).rejects.toThrow(ClientClosedError);
+    expect(await last).toEqual({ done: true, value: undefined });
     await other.close();
   });
 });

@@ -53,18 +53,18 @@ describe('a completion', () => {
     expect([await info(job.id), errors]).toMatchObject([{ state: 'done', attempts: 1 }, [{ argument: 'result' }]]);
   });
 
-  it('counts after an outage that the session survives', async () => {
+  it('counts after an outage that the session survives, if the work has not read its signal', async () => {
     const { run, jobs, sleep, info } = await withJobs();
-    const signals: boolean[] = [];
-    jobs.work(async ({ signal }) => {
+    const wasCutOff: boolean[] = [];
+    jobs.work(async () => {
       run.world.network.block('s1', 'c1');
       await sleep(3000);
-      signals.push(signal.aborted);
+      wasCutOff.push(!run.client.connected);
       run.world.network.unblock('s1', 'c1');
     });
     await run.performElsewhere(() => newJobs(run.other).jobs.add('a', { id: 'a' }));
     await run.runFor(10_000);
-    expect([signals, await info('a')]).toMatchObject([[true], { state: 'done', crashes: 0 }]);
+    expect([wasCutOff, await info('a')]).toMatchObject([[true], { state: 'done', crashes: 0 }]);
   });
 
   it('is refused once the znode of its worker is gone', async () => {

@@ -67,7 +67,7 @@ class Ticks {
     this.#working.set(leadership, actor);
   }
 
-  onThrow(leadership: Ownership): void {
+  onUndone(leadership: Ownership): void {
     this.#working.delete(leadership);
   }
 
@@ -134,13 +134,15 @@ async function runSchedule(life: Life, catchUp: ScheduleOptions['catchUp']): Pro
       working.delete(actor);
       attempt.finish();
       if (run.isWorking && actor.chance(aborted ? 0.3 : 0.1)) {
-        ticks.onThrow(leadership);
+        ticks.onUndone(leadership);
         attempt.giveUp();
         run.mark('threw');
         throw aborted ? reason : new WorkFailed();
       }
-      if (aborted) run.mark('returned after the signal');
-      ticks.onReturn(actor, leadership, tick.getTime());
+      if (!aborted) return ticks.onReturn(actor, leadership, tick.getTime());
+      run.mark('returned after the signal');
+      ticks.onUndone(leadership);
+      attempt.giveUp();
     };
     const start = () => {
       const stop = schedule(client, PATH, { ...timing, catchUp, id: name, retryPauseMs: 100 }, work);

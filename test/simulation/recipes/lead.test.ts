@@ -188,7 +188,11 @@ describe.each([
 ])('leadership$ of %s', (_, start) => {
   function record(leader) {
     const seen: unknown[] = [];
-    leadership$(leader).subscribe({ next: (held) => seen.push(held?.isHeld()), complete: () => seen.push('end') });
+    leadership$(leader).subscribe({
+      next: (held) => seen.push(held?.isHeld()),
+      complete: () => seen.push('end'),
+      error: ({ code }) => seen.push(code),
+    });
     return seen;
   }
 
@@ -204,10 +208,7 @@ describe.each([
       await run.runFor(2_000);
       await run.perform(() => (closed === 'client' ? run.client : leader).close());
       expect(late).toEqual([true, undefined, true, undefined, 'end']);
-      expect([early, record(leader)]).toEqual([
-        [undefined, ...late],
-        [undefined, 'end'],
-      ]);
+      expect([early, record(leader)]).toEqual([[undefined, ...late], ['RECIPE_STATE']]);
     },
   );
 

@@ -519,13 +519,17 @@ describe('observers', () => {
     const a = await start('a', { keys: ['x'] });
     const seen: unknown[] = [];
     const observe = () =>
-      ownedKeys$(a).subscribe({ next: (keys) => seen.push([...keys]), complete: () => seen.push('complete') });
+      ownedKeys$(a).subscribe({
+        next: (keys) => seen.push([...keys]),
+        complete: () => seen.push('complete'),
+        error: ({ code }) => seen.push(code),
+      });
     observe();
     await settle();
     await run.perform(() => run.client.close());
     await settle();
     observe();
-    expect(seen).toEqual([[], ['x'], [], 'complete', [], 'complete']);
+    expect(seen).toEqual([[], ['x'], [], 'complete', 'RECIPE_STATE']);
   });
 
   it('get the counts, and the end of each run', async () => {

@@ -129,8 +129,8 @@ describe('the streams', () => {
     await add('last', 'hold');
     await run.perform(() => void jobs.close());
     await finish('last');
-    jobEvents$(jobs).subscribe({ complete });
-    expect(seen).toEqual(['retrying bad', 'failed bad', 'done last', 'complete', 'complete']);
+    jobEvents$(jobs).subscribe({ complete, error: ({ code }) => seen.push(code) });
+    expect(seen).toEqual(['retrying bad', 'failed bad', 'done last', 'complete', 'RECIPE_STATE']);
     expect(left).toEqual(['retrying', 'failed']);
   });
 
