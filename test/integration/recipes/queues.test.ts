@@ -737,10 +737,9 @@ describe('onMessage', () => {
     const other = newQueue(client);
     expect(await drain(consumerOf(other), 2)).toEqual(['b', 'c']);
     await other.close();
-    // Whoever has dealt with it all the same hears that it was delivered again.
-    expect(errors).toEqual([]);
+    // The call has read its signal, so its late return is an interruption, and no error.
     finish.get('b')?.();
-    await expect.poll(() => errors).toEqual([expect.any(OwnershipLostError)]);
+    expect([await childrenOf(client, '/queue'), errors]).toEqual([[], []]);
   });
 
   it('gives back a job that obeys its signal, without an error', async () => {
