@@ -14,8 +14,8 @@ import {
   lead,
   lockManager,
   migrate,
-  oncePerPeriod,
   type Ownership,
+  oncePerPeriod,
   type QueueMessage,
   shards,
   string,
@@ -45,10 +45,20 @@ export const queueOf = (client: CuratorFramework, path = '/w', more = {}) =>
 export const JOB = { attempts: 1, maxCrashes: 1 };
 const MESSAGE = { maxAttempts: 1, maxCrashes: 1 };
 const job = { kind: 'job', isDoneOnce: true, feed: (client: CuratorFramework) => jobsOf(client).add('a') } as const;
-const message = { kind: 'job', isDoneOnce: true, feed: (client: CuratorFramework) => queueOf(client).put('a') } as const;
+const message = {
+  kind: 'job',
+  isDoneOnce: true,
+  feed: (client: CuratorFramework) => queueOf(client).put('a'),
+} as const;
 const election = { kind: 'callback', isElection: true } as const;
-const using = (lock: (client: CuratorFramework) => { using(work: Work): unknown }): Place => ({ kind: 'callback', start: (client, work) => lock(client).using(work) });
-const settle = (message: QueueMessage<string>, work: Work) => work(message.held as Ownership).then(() => message.ack(), () => message.held?.release());
+const using = (lock: (client: CuratorFramework) => { using(work: Work): unknown }): Place => ({
+  kind: 'callback',
+  start: (client, work) => lock(client).using(work),
+});
+const settle = (message: QueueMessage<string>, work: Work) =>
+  work(message.held as Ownership)
+    .then(() => message.ack())
+    .catch(() => message.held?.release());
 let instances = 0;
 
 export const PLACES: Record<string, Place> = {
@@ -57,10 +67,13 @@ export const PLACES: Record<string, Place> = {
     ...job,
     isLoop: true,
     async start(client, work) {
-      for await (const held of jobsOf(client).consume(JOB)) await work(held).then(held.complete, held.fail);
+      for await (const held of jobsOf(client).consume(JOB)) await work(held).then(held.complete).catch(held.fail);
     },
   },
-  'a message': { ...message, start: (client, work) => queueOf(client).onMessage((_, { held }) => work(held as Ownership), MESSAGE) },
+  'a message': {
+    ...message,
+    start: (client, work) => queueOf(client).onMessage((_, { held }) => work(held as Ownership), MESSAGE),
+  },
   'a message of a loop': {
     ...message,
     isLoop: true,
