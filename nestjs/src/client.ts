@@ -19,7 +19,7 @@ export function connectClient(options: CuratorModuleOptions): Promise<CuratorFra
   const given = Object.fromEntries(Object.entries(ofClient).filter(([, value]) => value !== undefined));
   // A session that outlasts its process must not get the hour of a folder.
   const sessionTimeoutMs = closeAtExit === false ? 40_000 : undefined;
-  return connect(connectString, { reentrant: false, sessionTimeoutMs, logger: nestLogger(), ...given });
+  return connect(connectString, { sessionTimeoutMs, logger: nestLogger(), ...given });
 }
 
 /** Nest prints the level `debug` by default, where we have a line for each lock and retry. So those stay with `DEBUG`. */

@@ -3,7 +3,7 @@ import type { FactoryProvider, InjectionToken, ModuleMetadata, Provider, Type } 
 import { type ConnectOptions, InvalidArgumentError } from 'zookeeper-client-ts';
 import type { JobQueue, JobQueueOptions } from 'zookeeper-recipes-ts';
 
-/** The options of `connect`, and these. `reentrant: false` and Nest's logger are the defaults. */
+/** The options of `connect`, and these. Nest's logger is the default. */
 export type CuratorModuleOptions = ConnectOptions & {
   /** The servers, as in `zk1:2181,zk2:2181,zk3:2181`. */
   readonly connectString: string;

@@ -1,10 +1,12 @@
 /**
- * Runs a program's work: that of a leader, a job, a message, a tick or a key. An Observable does nothing until somebody
- * subscribes, so one that the work returns is a part of the work. RxJS is optional, and this file does not import it.
+ * Runs a program's work: that of a lock, a leader, a job, a message, a tick or a key. An Observable does nothing until
+ * somebody subscribes, so one that the work returns is a part of the work. RxJS is optional, and this file does not
+ * import it.
  *
  * What must always hold: no subscription begins after the work's signal or outlasts it, and none that the signal has
  * ended counts as a return.
  */
+import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { isPromise, onAbort } from 'zookeeper-client-ts/internal';
 
 /**
@@ -15,6 +17,12 @@ export interface ObservableOf<T> {
   readonly subscribe: (next: (value: T) => void) => unknown;
   readonly pipe: unknown;
 }
+
+/**
+ * What a callback with the result `T` may return. An Observable's result is its last value.
+ * @inline
+ */
+export type Returned<T> = T | ObservableOf<T> | PromiseLike<T | ObservableOf<T>>;
 
 interface Observer {
   next(value: unknown): void;
@@ -39,15 +47,32 @@ type Outcome =
  * Awaits the work. If it gives an Observable, at once or behind a promise, this subscribes in the caller's async context.
  * It then resolves to the last value, or rejects with the Observable's error or the signal's reason.
  * @param owner its signal is read only for an Observable: a signal is costly, and work that has read it may have heard it
+ * @throws InvalidArgumentError if the work gives a generator, whose body would run after the work's end, or never
  */
-export async function runWork(
-  work: () => unknown,
+export async function runWork<T>(
+  work: () => Returned<T>,
   owner: { readonly signal: AbortSignal } | undefined,
-): Promise<unknown> {
+): Promise<T> {
   const returned = work();
   // A Subject may emit in the very next microtask.
   const result = isObservable(returned) ? returned : await returned;
-  return isObservable(result) ? await subscribeUntil(result, owner?.signal) : result;
+  if (isGenerator(result))
+    throw new InvalidArgumentError(
+      'callback',
+      'it has returned a generator, whose body has not run: loop over the generator inside the callback',
+    );
+  // Of the cases of `Returned`, only `T` is left in each branch.
+  return (isObservable(result) ? await subscribeUntil(result, owner?.signal) : result) as T;
+}
+
+function isGenerator(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  try {
+    return Symbol.toStringTag in value && /^(Async)?Generator$/.test(String(value[Symbol.toStringTag]));
+  } catch {
+    // A result that refuses to be examined stays a result.
+    return false;
+  }
 }
 
 export function isObservable(value: unknown): value is Observable {

@@ -36,6 +36,8 @@ export interface LeaseRequest {
   readonly signal: AbortSignal;
   /** Whether the call may wait for other callers. It always waits for a server. */
   readonly mayWait: boolean;
+  /** The caller's handle of the exclusion, if it has one. */
+  readonly owner: Ownership | undefined;
 }
 
 type Leases = readonly Ownership[];
@@ -184,10 +186,10 @@ export class LeaseTaker implements LeaseWaiter {
    */
   async #exclude(): Promise<boolean> {
     const { exclusion } = this.#parts;
-    const { signal, mayWait } = this.#request;
+    const { signal, mayWait, owner } = this.#request;
     const [lease] = this.#leases;
     if (exclusion === undefined || lease === undefined || lease.hasBase) return true;
-    const place = mayWait ? await exclusion.acquire({ signal }) : await exclusion.tryAcquire({ signal });
+    const place = await exclusion[mayWait ? 'acquire' : 'tryAcquire']({ signal, owner });
     if (place !== undefined) lease.dependOn(place);
     return place !== undefined;
   }

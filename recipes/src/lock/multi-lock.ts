@@ -2,21 +2,32 @@
  * Several locks as one (Curator's `InterProcessMultiLock`): all are held, or none.
  *
  * What must always hold:
- * - The locks are acquired in the given order, or in that of their paths. Two multi locks that share locks must acquire
- *   them in the same order, or they may deadlock: use `inPathOrder`, or a time limit, where that isn't certain.
- * - The holder owns each lock. Mutexes and read-write locks are re-entered when the list names one twice, and inside
- *   `using` unless `reentrant` is false. Semaphores are never re-entrant.
+ * - The locks are acquired in the order of their paths, so multi locks can't deadlock with each other, or with nested
+ *   calls in that order. (Curator takes the given order.)
+ * - A call that waits long for one lock releases the earlier ones, and begins again at its turn. It is then patient for
+ *   as long as it has waited in all. So a stuck lock does not block the others, and busy ones do not starve the call.
+ * - The holder owns each lock. Mutexes and read-write locks are re-entered when the list names one twice, and by
+ *   `owner`. Semaphores are never re-entrant.
  * - One deadline covers all locks. The first failure releases the acquired locks in reverse order. (Curator gives the
  *   whole time to each, and after an exception goes on acquiring the rest.)
  */
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
-import { checkOptions, nameOfKind, optionNames, shareClasses, withHabits } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, checkAcquireOptions } from '../call/acquire-timeout.ts';
+import {
+  checkOptions,
+  nameOfKind,
+  optionNames,
+  shareClasses,
+  startOwnTimer,
+  withHabits,
+} from 'zookeeper-client-ts/internal';
+import { checkAcquireOptions } from '../call/acquire-timeout.ts';
 import { LimitedCalls } from '../call/limited-call.ts';
+import type { Returned } from '../call/run-work.ts';
 import { LOCK_HABITS } from '../habits/redlock.ts';
+import { PATIENCE_MS } from '../ownership/list-patience.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
-import { FairLock, type LockOptions, ownerAmong, scopesOf } from './fair-lock.ts';
+import { FairLock, type LockAcquireOptions, type LockOptions, ownerAmong, scopesOf } from './fair-lock.ts';
 import { grantedInTime, type Held, type InterProcessLock, runAndRelease } from './lock.ts';
 import { tryForLock, waitForLock } from './lock-wait.ts';
 import { InterProcessMutex } from './mutex.ts';
@@ -25,8 +36,8 @@ import { InterProcessSemaphoreV2 } from './semaphore.ts';
 
 export interface MultiLockOptions extends Pick<LockOptions, 'reentrant'> {
   /**
-   * Acquires the locks in the order of their paths, so that multi locks with common locks cannot deadlock. The locks of
-   * nested multi locks are sorted with the others. False by default.
+   * True by default. If false, it acquires the locks in the given order, as Curator does. Use that only beside programs
+   * that take the same locks in that order.
    */
   readonly inPathOrder?: boolean | undefined;
 }
@@ -38,13 +49,19 @@ const OPTIONS = withHabits(
 
 type Method = 'acquire' | 'tryAcquire';
 
+/** One `acquire` or `tryAcquire`. */
+interface Call {
+  readonly method: Method;
+  readonly signal: AbortSignal;
+  readonly owner: Held | undefined;
+}
+
 /**
- * Acquires all its locks or none, in the given order, and releases them in reverse. One time limit covers all of them.
- * Two multi locks that acquire common locks in different orders can deadlock: use `inPathOrder`.
+ * Acquires all its locks or none, in the order of their paths. One time limit covers all of them. While one lock stays
+ * taken, it keeps none of the others. The handle's `parts` are in the given order, with nested multi locks flattened.
  *
- * The signal fires when any lock is lost. Call `release()` then, because the other locks are still held. Unless
- * `reentrant` is false, code inside `using` can re-enter the multi lock and each of its locks, except semaphores. The
- * list may name a path twice.
+ * The signal fires when any lock is lost. Call `release()` then, because the other locks are still held. With the handle
+ * as `{ owner }`, a call re-enters the multi lock or one of its locks, except semaphores. The list may name a path twice.
  *
  * ```ts
  * const both = new InterProcessMultiLock(client, ['/locks/from', '/locks/to']);
@@ -56,6 +73,8 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
   readonly path: string;
   readonly #client: CuratorFramework;
   readonly #locks: readonly InterProcessLock[];
+  /** The same with their indexes, in the order in which they are acquired. */
+  readonly #order: readonly (readonly [number, InterProcessLock])[];
   readonly #reentrant: boolean | undefined;
 
   /**
@@ -72,51 +91,48 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     const given = locks.map((lock) =>
       typeof lock === 'string' ? new InterProcessMutex(client, lock, { reentrant }) : lock,
     );
-    this.#locks = options.inPathOrder ? inPathOrder(given.flatMap(InterProcessMultiLock.#singleLocks)) : given;
+    this.#locks = given.flatMap((lock) => (#locks in lock ? lock.#locks : [lock]));
+    const entries = [...this.#locks.entries()];
+    this.#order = (options.inPathOrder ?? true) ? entries.sort(([, a], [, b]) => comparePaths(a, b)) : entries;
     this.path = this.#locks.map(({ path }) => path).join(', ');
   }
 
   /** Waits until all locks are granted. Rejects with the error of the lock that failed. */
-  async acquire(options: AcquireOptions = {}): Promise<OwnershipGroup> {
+  async acquire(options: LockAcquireOptions = {}): Promise<OwnershipGroup> {
     checkAcquireOptions('acquire', options);
-    const { signal, timeoutMs } = options;
-    return grantedInTime(
-      await this.#wait(timeoutMs === 0 ? 'tryAcquire' : 'acquire', { signal, timeoutMs }),
-      this.path,
-    );
+    return grantedInTime(await this.#wait(options.timeoutMs === 0 ? 'tryAcquire' : 'acquire', options), this.path);
   }
 
   /** Resolves to undefined, holding nothing, if any lock is not free. See {@link InterProcessLock.tryAcquire}. */
-  async tryAcquire(options: AcquireOptions = {}): Promise<OwnershipGroup | undefined> {
+  async tryAcquire(options: LockAcquireOptions = {}): Promise<OwnershipGroup | undefined> {
     checkAcquireOptions('tryAcquire', options);
-    return tryForLock(options, (limit) => this.#wait('tryAcquire', limit));
+    return tryForLock(options, (limit) => this.#wait('tryAcquire', { ...limit, owner: options.owner }));
   }
 
-  /** Acquires all, runs `work`, and releases; settles as `work` does. */
-  async using<T>(work: (held: OwnershipGroup) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
+  /** Acquires all, runs `work`, and releases. It treats `work` as a mutex's `using` does. */
+  async using<T>(work: (held: OwnershipGroup) => Returned<T>, options: LockAcquireOptions = {}): Promise<T> {
     const held = await this.acquire(options);
     return runAndRelease(held, {
-      work: () => this.#runHolding([held], () => work(held)),
+      work: () => work(held),
+      scopes: this.#scopesOf([held]),
       report: this.#report,
       call: { client: this.#client, limit: options, path: this.path },
     });
   }
 
-  static #singleLocks(this: void, lock: InterProcessLock): readonly InterProcessLock[] {
-    return #locks in lock ? lock.#locks.flatMap(InterProcessMultiLock.#singleLocks) : [lock];
+  #scopesOf(handles: readonly Held[]): ReturnType<typeof scopesOf> {
+    return this.#reentrant === false ? [] : handles.flatMap(scopesOf);
   }
 
-  #runHolding<T>(held: readonly Held[], work: () => T | Promise<T>): T | Promise<T> {
-    return runHolding(this.#reentrant === false ? [] : held.flatMap(handlesOf).flatMap(scopesOf), work);
-  }
-
-  #wait(method: Method, limit: AcquireOptions): Promise<OwnershipGroup | undefined> {
+  #wait(method: Method, options: LockAcquireOptions): Promise<OwnershipGroup | undefined> {
+    const { clock } = this.#client;
     const undo = (held: OwnershipGroup | undefined) => void held?.release().catch(this.#report);
     // A program's own lock may never remove its listeners, so it must not get a signal that calls share.
-    const { signal = new AbortController().signal, timeoutMs } = limit;
+    const { signal = new AbortController().signal, timeoutMs, owner } = options;
     return waitForLock({ client: this.#client, path: this.path, signal, timeoutMs, undo }, async (signal) => {
-      for (;;) {
-        const group = await this.#acquireAll(method, signal, []);
+      for (const askedAt = clock.now(); ;) {
+        const group = await this.#acquireAll({ method, signal, owner }, Math.max(PATIENCE_MS, clock.now() - askedAt));
+        if (group === 'again') continue;
         if (group === undefined || handlesOf(group).every((held) => held.isHeld())) return group;
         // One lock was lost while the call waited for a later one.
         await group.release().catch(this.#report);
@@ -124,38 +140,51 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     });
   }
 
-  /** @param outer what the multi lock around this one has acquired */
-  async #acquireAll(method: Method, signal: AbortSignal, outer: readonly Held[]): Promise<OwnershipGroup | undefined> {
+  /** `again`: one lock took longer than `patienceMs`, and all have been released. */
+  async #acquireAll(call: Call, patienceMs: number): Promise<OwnershipGroup | 'again' | undefined> {
     const granted: Held[] = [];
-    const giveBack = () => releaseAll(granted).catch(this.#report);
+    const parts: Held[] = [];
+    const giveBack = () => releaseAll(granted.splice(0)).catch(this.#report);
+    let givenBack: Promise<void> | undefined;
+    const onImpatience = (): void => {
+      givenBack = giveBack();
+    };
     try {
-      for (const lock of this.#locks) {
-        const held = await this.#acquireOne(lock, { method, signal, earlier: outer.concat(granted) });
-        if (held === undefined) {
-          await giveBack();
-          return undefined;
-        }
+      for (const [index, lock] of this.#order) {
+        // A call that names a path again needs its earlier handle, and waits for nobody.
+        const isNamedAgain = parts.some((_, other) => this.#locks[other]?.path === lock.path);
+        const mayBlock = call.method === 'acquire' && granted.length > 0 && !isNamedAgain;
+        const timer = mayBlock ? startOwnTimer(this.#client.clock, patienceMs, onImpatience) : undefined;
+        const held = await this.#acquireOne(lock, call, granted).finally(() => timer?.cancel());
+        if (held === undefined) return undefined;
         granted.push(held);
+        if (givenBack !== undefined) return 'again';
+        parts[index] = held;
       }
-    } catch (error) {
-      await giveBack();
-      throw error;
+      granted.length = 0;
+      return new OwnershipGroup(this.path, parts, new LimitedCalls(this.#client, this.path));
+    } finally {
+      await Promise.all([givenBack, giveBack()]);
     }
-    return new OwnershipGroup(this.path, granted, new LimitedCalls(this.#client, this.path));
   }
 
   async #acquireOne(
     lock: InterProcessLock,
-    { method, signal, earlier }: { method: Method; signal: AbortSignal; earlier: readonly Held[] },
+    { method, signal, owner }: Call,
+    earlier: readonly Held[],
   ): Promise<Held | undefined> {
-    if (#locks in lock) return lock.#acquireAll(method, signal, earlier);
-    const handles = earlier.flatMap(handlesOf);
-    if (lock instanceof FairLock) return lock[method]({ signal, owner: ownerAmong(handles, lock) });
-    // Other locks take no `owner`, but may be built on one of ours. Our semaphores re-enter only a lock at their own
-    // path, so as a rule they wait without an async context.
-    const isOurs = lock[method] === InterProcessSemaphoreV2.prototype[method];
-    const isAtItsPath = (held: Ownership) => scopesOf(held).some((grant) => grant.lock.path === lock.path);
-    return this.#runHolding(isOurs ? handles.filter(isAtItsPath) : handles, () => lock[method]({ signal }));
+    const handles = owner === undefined ? earlier : [...earlier, owner];
+    if (lock instanceof FairLock) {
+      const own = ownerAmong(handles, lock) ?? (this.#reentrant ? lock.holderInScope() : undefined);
+      return lock[method]({ signal, owner: own });
+    }
+    if (lock instanceof InterProcessSemaphoreV2) {
+      // A semaphore mutex also takes the mutex at its path.
+      const options: LockAcquireOptions = { signal, owner: new OwnershipGroup(this.path, [...handles]) };
+      return lock[method](options);
+    }
+    // A program's own lock takes no `owner`, but may be built on one of ours.
+    return runHolding(this.#scopesOf(handles), () => lock[method]({ signal }));
   }
 
   readonly #report = (error: unknown): void => this.#client.reportError(error, { recipe: 'InterProcessMultiLock' });
@@ -168,7 +197,7 @@ function handlesOf(held: Held): Ownership[] {
 }
 
 /** Sorts by code units, which do not depend on the locale. Locks with equal paths keep their order. */
-const inPathOrder = (locks: readonly InterProcessLock[]): InterProcessLock[] =>
-  locks.toSorted((a, b) => (a.path === b.path ? 0 : a.path < b.path ? -1 : 1));
+const comparePaths = (a: InterProcessLock, b: InterProcessLock): number =>
+  a.path === b.path ? 0 : a.path < b.path ? -1 : 1;
 
 shareClasses({ InterProcessMultiLock });

@@ -18,8 +18,7 @@ const OPTIONS = withHabits(
 /**
  * A lock with one holder at a time, which is granted in the order of the requests.
  *
- * The owner can re-enter the mutex by passing its handle, or as `reentrant` says. Two plain `acquire` calls on one object
- * compete.
+ * The owner can re-enter the mutex by passing its handle as `{ owner }`. Two plain `acquire` calls on one object compete.
  *
  * It has no `close()`: release each handle. A holder that has lost the lock can't re-enter it. A release that you
  * don't await shares its disk sync with your next acquire.

@@ -11,7 +11,7 @@ import type { Held } from './lock.ts';
 
 /** Several ownerships that act as one, which ends when any of them ends. Multi locks and `acquireMany` return it. */
 export class OwnershipGroup<Part extends Held = Held> implements Held {
-  /** In the order in which they were granted. */
+  /** Those of a multi lock are in the order of its list. */
   readonly parts: readonly Part[];
   /** Fires with the reason of the first part that ends. */
   declare readonly signal: Held['signal'];

@@ -19,7 +19,7 @@ import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { isLate, refuseIfStopped } from '../ownership/stopped-counter.ts';
 import { snapshot } from '../serializer/snapshot.ts';
-import { checkLockOptions, FairLock, type LockAcquireOptions, type LockOptions } from './fair-lock.ts';
+import { checkLockOptions, type Entry, FairLock, type LockOptions } from './fair-lock.ts';
 
 /** The holder of the read lock asked for the write lock, which would deadlock. Release the read lock first. */
 export class LockUpgradeError extends ZooKeeperError {
@@ -46,11 +46,11 @@ export class LockUpgradeError extends ZooKeeperError {
  */
 export class InterProcessReadWriteLock {
   readonly path: string;
-  /** The shared lock. The owner of the write lock acquires it at once. */
+  /** The shared lock. The writer acquires it at once, if it passes `{ owner }`. */
   readonly readLock: FairLock;
   /**
-   * The exclusive lock. A reader that asks for it waits for itself, unless it is recognized as for re-entering: then it
-   * gets {@link LockUpgradeError}. With `reentrant: false`, that takes `{ owner }`.
+   * The exclusive lock. A reader that asks for it with `{ owner }` gets {@link LockUpgradeError}. Without that, it
+   * waits for itself, as {@link LockOptions.reentrant} says.
    */
   readonly writeLock: FairLock;
   readonly #client: CuratorFramework;
@@ -79,19 +79,19 @@ export class InterProcessReadWriteLock {
     });
   }
 
-  #refuseReader({ owner }: LockAcquireOptions): undefined {
+  #refuseReader({ owner }: Entry): undefined {
     if (this.readLock.holdOf(owner) === undefined) return;
     throw new LockUpgradeError(`release the read lock of ${this.path} before acquiring its write lock`, {
       path: this.path,
     });
   }
 
-  #placeForReader(options: LockAcquireOptions): Promise<OwnedZnode> | undefined {
+  #placeForReader(options: Entry): Promise<OwnedZnode> | undefined {
     const writing = this.writeLock.holdOf(options.owner);
     return writing && this.#downgrade(writing, options);
   }
 
-  async #downgrade(writing: Ownership, { signal }: LockAcquireOptions): Promise<OwnedZnode> {
+  async #downgrade(writing: Ownership, { signal }: Entry): Promise<OwnedZnode> {
     // The name is unique, so we can find and delete the znode even after a lost reply.
     const uuid = randomUuid(this.#client.random);
     const sequence = writing.path.slice(writing.path.lastIndexOf(WRITER) + WRITER.length);

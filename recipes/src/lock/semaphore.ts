@@ -35,15 +35,15 @@ import {
 import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../call/acquire-timeout.ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
+import type { Returned } from '../call/run-work.ts';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import { Line } from '../ownership/line.ts';
 import { readLine } from '../ownership/line-order.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
-import { runHolding } from '../ownership/reentrancy.ts';
 import { snapshot } from '../serializer/snapshot.ts';
 import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
-import { type FairLock, scopesOf } from './fair-lock.ts';
+import { type FairLock, type LockAcquireOptions, ownerAmong, scopesOf } from './fair-lock.ts';
 import {
   LEASE,
   LEASES,
@@ -158,15 +158,17 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
    */
   async tryAcquire(options: AcquireOptions = {}): Promise<Ownership | undefined> {
     checkAcquireOptions('tryAcquire', options);
-    return (await tryForLock(options, (limit) => this.#take({ quantity: 1, mayWait: false }, limit)))?.[0];
+    return (
+      await tryForLock(options, (limit) => this.#take({ quantity: 1, mayWait: false }, { ...options, ...limit }))
+    )?.[0];
   }
 
-  /** Acquires a lease, runs `work`, and releases the lease; settles as `work` does. */
-  async using<T>(work: (lease: Ownership) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
+  /** Acquires a lease, runs `work`, and releases the lease. It treats `work` as a mutex's `using` does. */
+  async using<T>(work: (lease: Ownership) => Returned<T>, options: AcquireOptions = {}): Promise<T> {
     const lease = await this.acquire(options);
-    const scopes = scopesOf(lease);
     return runAndRelease(lease, {
-      work: () => runHolding(scopes, () => work(lease)),
+      work: () => work(lease),
+      scopes: scopesOf(lease),
       report: this.#report,
       call: { client: this.#client, limit: options, path: this.path },
     });
@@ -183,19 +185,19 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
 
   async #acquire(quantity: number, options: AcquireOptions): Promise<readonly Ownership[]> {
     checkAcquireOptions('acquire', options);
-    const { signal, timeoutMs } = options;
-    const leases = await this.#take({ quantity, mayWait: timeoutMs !== 0 }, { signal, timeoutMs });
+    const leases = await this.#take({ quantity, mayWait: options.timeoutMs !== 0 }, options);
     return grantedInTime(leases, this.path);
   }
 
   #take(
-    request: Omit<LeaseRequest, 'signal'>,
-    { signal, timeoutMs }: AcquireOptions,
+    request: Omit<LeaseRequest, 'signal' | 'owner'>,
+    { signal, timeoutMs, owner: given }: LockAcquireOptions,
   ): Promise<readonly Ownership[] | undefined> {
     const client = this.#client;
     const { path } = this;
     const name = this.exclusion === undefined ? 'InterProcessSemaphoreV2' : 'InterProcessSemaphoreMutex';
     const recipe: GrantingRecipe = { recipe: name, kind: 'lock', path, id: '' };
+    const owner = given && this.exclusion && ownerAmong([given], this.exclusion);
     const askedAt = client.clock.now();
     const count = (leases: readonly Ownership[]): void => {
       for (const lease of leases) countHandle(client, path, lease);
@@ -203,7 +205,7 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
     const undo = (leases: readonly Ownership[] = []) => void releaseAll(leases).catch(this.#report);
     const findFirst = () => this.#findFirst();
     return waitForLock({ client, path, recipe, signal, timeoutMs, count, undo, findFirst }, async (signal) => {
-      const leases = await new LeaseTaker(this.#parts, { ...request, signal }).take();
+      const leases = await new LeaseTaker(this.#parts, { ...request, signal, owner }).take();
       for (const lease of leases ?? []) OwnershipLog.start(client, lease, { recipe, askedAt });
       return leases;
     });

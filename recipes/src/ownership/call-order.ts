@@ -4,7 +4,9 @@
  *
  * What must always hold:
  * - A caller is placed only when it stands behind the previous caller in each of its lines, and that one is placed. It
- *   is granted nothing before that, and only a fault takes its place away. The earliest caller never makes way.
+ *   is granted nothing before that, and only a fault or a list that comes back takes its place away. The earliest
+ *   caller never makes way.
+ * - All lines have their callers in one order, that of their numbers. So no two make way for each other.
  * - No create follows one that may have to make way for a known loss. So a repair ends, however fast new calls come.
  */
 import type { OwnedZnode } from './owned-znode.ts';
@@ -39,6 +41,7 @@ export class CallOrder {
 /** One acquire, until it is granted or has failed. */
 export class Caller {
   readonly #order: CallOrder;
+  readonly #number: number;
   readonly #wake: () => void;
   #earlier: Caller | undefined;
   #later: Caller | undefined;
@@ -49,13 +52,24 @@ export class Caller {
   #isHeldUp = false;
   #placedListeners: (() => void)[] | undefined;
 
-  /** @param wake called when {@link mayJoin} or {@link compare} may give another answer */
-  constructor(order: CallOrder, wake: () => void) {
+  /**
+   * @param number rises with each call. A list that comes back has its old one, and later callers make way for it.
+   * @param wake called when {@link mayJoin} or {@link compare} may give another answer
+   */
+  constructor(order: CallOrder, number: number, wake: () => void) {
     this.#order = order;
+    this.#number = number;
     this.#wake = wake;
-    this.#earlier = order.last;
-    if (order.last !== undefined) order.last.#later = this;
-    order.last = this;
+    let [earlier, later]: (Caller | undefined)[] = [order.last, undefined];
+    while (earlier !== undefined && earlier.#number > number) [earlier, later] = [earlier.#earlier, earlier];
+    this.#earlier = earlier;
+    this.#later = later;
+    if (earlier !== undefined) earlier.#later = this;
+    if (later === undefined) order.last = this;
+    else {
+      later.#earlier = this;
+      this.noteAbsent();
+    }
   }
 
   /** Whether its create would follow those of all earlier callers. */

@@ -14,7 +14,8 @@ interface LockNodeParts {
   readonly naming: Naming;
   /** Left from an earlier acquire. It keeps its place, whoever has called since. */
   readonly znode: OwnedZnode | undefined;
-  readonly keepsCallOrder: boolean;
+  /** Its place among the calls of this client. Undefined if it does not keep their order. */
+  readonly callNumber: number | undefined;
   /** Whether its znode is a neighbour. See `Line.neighbour`. */
   readonly handsOver: boolean;
   /** Called when the contender should look again. */
@@ -30,6 +31,7 @@ export class LockNode {
   readonly #client: CuratorFramework;
   readonly #handsOver: boolean;
   readonly #wake: () => void;
+  readonly #callNumber: number | undefined;
   #caller: Caller | undefined;
   /** It is kept during outages and while we own. */
   #znode: OwnedZnode | undefined;
@@ -45,7 +47,7 @@ export class LockNode {
   #stopListening: (() => void) | undefined;
 
   /** Call {@link endCall} and `line.exit` at the end of the acquire. */
-  constructor({ client, path, naming, znode, keepsCallOrder, handsOver, wake }: LockNodeParts) {
+  constructor({ client, path, naming, znode, callNumber, handsOver, wake }: LockNodeParts) {
     this.#client = client;
     this.path = path;
     this.naming = naming;
@@ -53,7 +55,13 @@ export class LockNode {
     this.#znode = znode;
     this.#handsOver = handsOver;
     this.#wake = wake;
-    this.#caller = keepsCallOrder && znode === undefined ? new Caller(this.line.calls, wake) : undefined;
+    this.#callNumber = callNumber;
+    if (znode === undefined) this.beginCall();
+  }
+
+  /** Later callers of this client wait for this one, until {@link endCall}. */
+  beginCall(): void {
+    if (this.#callNumber !== undefined) this.#caller ??= new Caller(this.line.calls, this.#callNumber, this.#wake);
   }
 
   get znode(): OwnedZnode | undefined {

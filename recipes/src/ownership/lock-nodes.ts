@@ -3,14 +3,16 @@
  * `contender.ts`.
  *
  * What must always hold:
- * - Either all lines have a znode, or none. They are made in one transaction, so a contender waits only for older ones,
- *   and no cycle of waits arises.
+ * - The znodes of a grant were made in one transaction. So a contender waits only for older ones, no cycle of waits
+ *   arises, and one token is right for all names.
+ * - A list that has stepped aside has one znode, which grants nothing. See `list-patience.ts`.
  * - The last check and the grant share one tick.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { CLEAN_UP, unlessAborted } from 'zookeeper-client-ts/internal';
-import { AGAIN, done, type Next, PAUSE, SLEEP } from '../waiting/recipe-loop.ts';
+import { AGAIN, done, type Next, PAUSE, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
 import { turnToStart } from '../waiting/starts.ts';
+import { ListPatience } from './list-patience.ts';
 import { type JoinOptions, LockBatcher } from './lock-batcher.ts';
 import { LockNode } from './lock-node.ts';
 import { type Naming, type NamingOptions, namingOf } from './naming.ts';
@@ -44,14 +46,20 @@ interface Predecessors {
   readonly names: readonly string[];
 }
 
+let callCount = 0;
+
 export class LockNodes {
   readonly #client: CuratorFramework;
   readonly #options: ContenderOptions;
   readonly #lines: readonly { readonly path: string; readonly naming: Naming }[];
   readonly #wake: () => void;
   readonly #send: (signal: AbortSignal) => Promise<void> | undefined;
-  /** Those of the latest call. */
+  /** Those of the latest call. A list that has stepped aside has only the one that waits. */
   #nodes: readonly LockNode[] = [];
+  /** Present while a list has stepped aside: all its nodes. */
+  #whole: readonly LockNode[] | undefined;
+  /** Present from the first wait of a list. */
+  #patience: ListPatience | undefined;
   /** Whether the latest call has passed {@link #isStillTaken}. */
   #hasLooked = false;
 
@@ -73,11 +81,14 @@ export class LockNodes {
   /** Begins a call. Its caller ends it: see the constructor of {@link LockNode}. */
   enterLines({ keepsCallOrder }: { readonly keepsCallOrder: boolean }): readonly LockNode[] {
     const [client, earlier, wake, handsOver] = [this.#client, this.#nodes, this.#wake, !!this.#options.handsOver];
+    const callNumber = keepsCallOrder ? ++callCount : undefined;
     this.#nodes = this.#lines.map(
       ({ path, naming }, index) =>
-        new LockNode({ client, path, naming, znode: earlier[index]?.znode, keepsCallOrder, handsOver, wake }),
+        new LockNode({ client, path, naming, znode: earlier[index]?.znode, callNumber, handsOver, wake }),
     );
     this.#hasLooked = false;
+    this.#whole = undefined;
+    this.#patience = undefined;
     return this.#nodes;
   }
 
@@ -106,7 +117,21 @@ export class LockNodes {
   }
 
   async watch({ node, names }: Predecessors, { signal }: Call): Promise<Next<never>> {
-    return (await node.watch(names, signal)) ? SLEEP : this.startOver();
+    if (!(await node.watch(names, signal))) return this.startOver();
+    if (this.#nodes.length === 1) return SLEEP;
+    this.#patience ??= new ListPatience(this.#client);
+    if (!(await this.#patience.isOver(node, signal))) return sleepFor(this.#patience.pauseMs);
+    await this.#stepAside(node);
+    return SLEEP;
+  }
+
+  /** Leaves all other lines. */
+  async #stepAside(kept: LockNode): Promise<void> {
+    const others = this.#nodes.filter((node) => node !== kept);
+    this.#whole = this.#nodes;
+    this.#nodes = [kept];
+    for (const node of others) node.endCall();
+    await Promise.all(others.map((node) => node.leave())).catch(this.#options.report);
   }
 
   /** Ends a call that may not wait. */
@@ -116,6 +141,7 @@ export class LockNodes {
   }
 
   async confirmAndGrant({ signal, mayWait }: Call): Promise<Next<Ownership[]>> {
+    if (this.#whole !== undefined) return this.startOver();
     const nodes = this.#nodes;
     if (!nodes.every(isConfirmed)) {
       const areThere = await Promise.all(nodes.map(({ znode }) => znode?.confirm({ signal })));
@@ -132,6 +158,12 @@ export class LockNodes {
   }
 
   async startOver(): Promise<Next<never>> {
+    if (this.#whole !== undefined) {
+      this.#nodes = this.#whole;
+      this.#whole = undefined;
+      this.#patience?.noteReturn();
+      for (const node of this.#nodes) node.beginCall();
+    }
     await this.leave().catch(this.#options.report);
     return AGAIN;
   }

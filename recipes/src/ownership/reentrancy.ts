@@ -1,9 +1,8 @@
 /**
  * Who is calling? Java asks the thread, and this file asks the async context. Code inside a lock's `using`, and
- * everything that it calls, owns the lock. Code inside a recipe's callback must not wait for that callback to end.
+ * everything that it calls, may be the holder. Code inside a recipe's callback must not wait for that callback to end.
  */
-import type { CuratorFramework } from 'zookeeper-client-ts';
-import { AsyncScopes, lockScopes, outsideLocks, warnOfMistake } from 'zookeeper-client-ts/internal';
+import { AsyncScopes, lockScopes, outsideLocks } from 'zookeeper-client-ts/internal';
 import type { Ownership } from './ownership.ts';
 
 /** A lock and its handle. */
@@ -39,17 +38,3 @@ export function recurringCallback(recipe: object): (callback: () => Promise<void
 
 /** Whether a call comes from a callback of this recipe: then it must not wait for that callback to end. */
 export const isCalledFrom = (recipe: object): boolean => callbackScopes.find((each) => each === recipe) !== undefined;
-
-const warnedConnections = new WeakSet<object>();
-
-/** Warns once for a client and its views. */
-export function warnOfReentry(client: CuratorFramework, path: string): void {
-  const { connection } = client.watchScope;
-  if (warnedConnections.has(connection)) return;
-  warnedConnections.add(connection);
-  warnOfMistake(
-    `the lock at ${path} was re-entered, because the call has the async context of its holder. Unrelated work can ` +
-      'inherit that context from a shared limiter, queue or emitter, and then two are inside the lock. Pass ' +
-      '{ reentrant: false } to the lock or the client, so that only { owner } re-enters, or { reentrant: true } to keep this',
-  );
-}

@@ -236,7 +236,8 @@ export class AtomicZnode<T, Missing> {
     { path, timeoutMs, retry = new RetryNTimes(0, 0) }: PromotedToLock,
     request: ChangeRequest<T, Missing>,
   ) {
-    const mutex = new InterProcessMutex(this.#client, path);
+    // The caller may hold this lock, and has no way to pass its handle. A second holder only causes conflicts.
+    const mutex = new InterProcessMutex(this.#client, path, { reentrant: true });
     let held: Ownership | undefined;
     try {
       held = await mutex.acquire({ timeoutMs, signal: request.signal });
