@@ -75,7 +75,7 @@ function isGenerator(value: unknown): boolean {
   }
 }
 
-export function isObservable(value: unknown): value is Observable {
+function isObservable(value: unknown): value is Observable {
   if (typeof value !== 'object' || value === null) return false;
   // A polyfill may define the symbol at any time. A copy of RxJS that was loaded earlier keeps the text.
   const { observable: key }: SymbolConstructor & { readonly observable?: symbol } = Symbol;

@@ -113,14 +113,14 @@ describe('InterProcessMultiLock', () => {
     expect(() => new InterProcessMultiLock(newLocks().client.framework, [])).toThrow(InvalidArgumentError);
   });
 
-  it('owns each of its locks in its using: they, and it, are entered again', async () => {
+  it('owns each of its locks: with its handle, they and it are entered again', async () => {
     const { servers, client, multi, others } = newLocks();
-    const limit = { timeoutMs: 1_000 };
     const outer = new InterProcessMultiLock(client.framework, [multi, '/d']);
     await outer.using(async (held) => {
-      const inner = await multi.acquire(limit);
-      const d = await new InterProcessMutex(client.framework, '/d').acquire(limit);
-      await outer.using((again) => expect(again.isHeld()).toBe(true), limit);
+      const asOwner = { owner: held };
+      const inner = await multi.acquire(asOwner);
+      const d = await new InterProcessMutex(client.framework, '/d').acquire(asOwner);
+      await outer.using((again) => expect(again.isHeld()).toBe(true), asOwner);
       expect(servers.znodes.size).toBe(4);
       await inner.release();
       await d.release();
@@ -141,13 +141,13 @@ describe('InterProcessMultiLock', () => {
     expect(servers.znodes.size).toBe(0);
   });
 
-  it('acquires in the order of the paths if it is told to, those of another multi lock among them', async () => {
+  it('acquires in the order of the paths, also those of another multi lock, and has its parts in the given order', async () => {
     const { client } = newLocks();
     const nested = new InterProcessMultiLock(client.framework, ['/c', '/B']);
-    const multi = new InterProcessMultiLock(client.framework, ['/d', nested, '/a'], { inPathOrder: true });
-    await (await multi.acquire()).release();
+    const multi = new InterProcessMultiLock(client.framework, ['/d', nested, '/a']);
+    const { parts } = await multi.acquire();
     expect(stepsOf(client.requests, 'create')).toEqual(['B', 'a', 'c', 'd']);
-    expect(stepsOf(client.requests, 'delete')).toEqual(['d', 'c', 'a', 'B']);
+    expect(parts).toMatchObject([...'dcBa'].map((name) => ({ path: expect.stringMatching(`^/${name}/`) })));
   });
 
   it('takes locks of every kind', async () => {

@@ -193,10 +193,10 @@ describe('an owner', () => {
 });
 
 describe('using', () => {
-  it('enters again by another object for the same lock, and waits for that of another client', async () => {
+  it('with reentrant, enters again by another object for the same lock, and waits for that of another client', async () => {
     const servers = new FakeServers();
     const [client, other] = [servers.newClient().start(), servers.newClient().start()];
-    const withLock = (by, work) => new InterProcessMutex(by.framework, '/lock').using(work);
+    const withLock = (by, work) => new InterProcessMutex(by.framework, '/lock', { reentrant: true }).using(work);
     const order: string[] = [];
     const working = withLock(client, async () => {
       void withLock(other, () => order.push('other'));
@@ -220,8 +220,9 @@ describe('using', () => {
     expect(servers.znodes.size).toBe(0);
   });
 
-  it('is re-entrant for what runs in it, however deep, and only for that', async () => {
-    const { servers, mutex } = newMutex();
+  it('with reentrant, is entered by what runs in it, however deep', async () => {
+    const { servers, client } = newMutex();
+    const mutex = new InterProcessMutex(client.framework, '/lock', { reentrant: true });
     await mutex.using(async (outer) => {
       await settle();
       await mutex.using(async (inner) => {
@@ -261,12 +262,12 @@ describe('using', () => {
   });
 
   // Guards against CURATOR-206, 465: the holder is not notified when it loses the lock.
-  it('an acquire in it is refused at once after the lock was lost, for it would wait for itself', async () => {
+  it('an acquire by its owner is refused at once after the lock was lost, for it would wait for itself', async () => {
     const { client, mutex } = newMutex();
     await mutex.using(async (held) => {
       client.enter('SUSPENDED');
       client.reconnect();
-      await expect(mutex.acquire()).rejects.toBe(held.signal.reason);
+      await expect(mutex.acquire({ owner: held })).rejects.toBe(held.signal.reason);
     });
   });
 

@@ -7,9 +7,9 @@ import { InterProcessReadWriteLock, LockUpgradeError } from './read-write-lock.t
 
 const PATH = '/locks/catalog';
 
-function newLock(servers = new FakeServers()) {
+function newLock(servers = new FakeServers(), options = {}) {
   const client = servers.newClient().start();
-  return { servers, client, lock: new InterProcessReadWriteLock(client.framework, PATH, { data: 'me' }) };
+  return { servers, client, lock: new InterProcessReadWriteLock(client.framework, PATH, { data: 'me', ...options }) };
 }
 
 /** Whether an acquire has been granted. */
@@ -126,9 +126,8 @@ describe('InterProcessReadWriteLock', () => {
       expect(reading.isHeld()).toBe(true);
     });
 
-    it('needs no handle in a using of the writer, and is for nobody else', async () => {
-      const servers = new FakeServers();
-      const { lock } = newLock(servers);
+    it('with reentrant, needs no handle in a using of the writer, and is for nobody else', async () => {
+      const { lock } = newLock(new FakeServers(), { reentrant: true });
       await lock.writeLock.using(async (writing) => {
         await lock.readLock.using(async (reading) => {
           expect(reading.isHeld()).toBe(true);
@@ -185,8 +184,8 @@ describe('InterProcessReadWriteLock', () => {
       expect(servers.znodes.size).toBe(1);
     });
 
-    it('is refused at once in a using of the reader', async () => {
-      const { lock } = newLock();
+    it('with reentrant, is refused at once in a using of the reader', async () => {
+      const { lock } = newLock(new FakeServers(), { reentrant: true });
       await lock.readLock.using(async () => {
         await expect(lock.writeLock.acquire()).rejects.toBeInstanceOf(LockUpgradeError);
       });
@@ -251,11 +250,9 @@ describe('InterProcessReadWriteLock', () => {
     const servers = new FakeServers();
     const { client, lock } = newLock(servers);
     const mutex = new InterProcessMutex(client.framework, lock.path);
-    const limit = { timeoutMs: 1_000 };
-    await mutex.using(() =>
-      lock.writeLock.using(() => lock.readLock.using((held) => expect(held.isHeld()).toBe(true), limit), limit),
-    );
-    await lock.writeLock.using(() => mutex.using((held) => expect(held.isHeld()).toBe(true), limit));
+    const read = (owner) => lock.readLock.using((held) => held.isHeld(), { owner });
+    expect(await mutex.using((owner) => lock.writeLock.using(read, { owner }))).toBe(true);
+    expect(await lock.writeLock.using((owner) => mutex.using((held) => held.isHeld(), { owner }))).toBe(true);
     expect(servers.znodes.size).toBe(0);
   });
 });

@@ -80,11 +80,11 @@ describe('InterProcessSemaphoreMutex', () => {
     expect([held.isHeld(), lease.isHeld()]).toEqual([true, true]);
   });
 
-  it('who holds one of them in a using enters the other', async () => {
+  it('who holds one of them enters the other as its owner', async () => {
     const client = newClient(new FakeServers());
     const locks = [new InterProcessMutex(client, PATH), new InterProcessSemaphoreMutex(client, PATH)] as const;
     for (const [outer, inner] of [locks, locks.toReversed()] as const) {
-      const isHeld = await outer?.using(() => inner?.using((held) => held.isHeld()));
+      const isHeld = await outer?.using((owner) => inner?.using((held) => held.isHeld(), { owner }));
       expect(isHeld).toBe(true);
     }
     for (const both of [locks, locks.toReversed()]) {

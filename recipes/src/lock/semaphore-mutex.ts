@@ -10,13 +10,15 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { shareClasses } from 'zookeeper-client-ts/internal';
+import type { Returned } from '../call/run-work.ts';
 import { SEMAPHORE_MUTEX } from '../ownership/contender-names.ts';
-import { checkLockOptions, FairLock, type LockOptions } from './fair-lock.ts';
+import type { Ownership } from '../ownership/ownership.ts';
+import { checkLockOptions, FairLock, type LockAcquireOptions, type LockOptions } from './fair-lock.ts';
 import { InterProcessSemaphoreV2 } from './semaphore.ts';
 
 /**
  * A semaphore with one lease. It is not re-entrant, and any code with the handle may release it. It also excludes
- * mutexes, read-write locks and elections on its path.
+ * mutexes, read-write locks and elections on its path. The holder of such a lock gets in with `{ owner }`.
  */
 export class InterProcessSemaphoreMutex extends InterProcessSemaphoreV2 {
   readonly #exclusion: FairLock;
@@ -27,6 +29,18 @@ export class InterProcessSemaphoreMutex extends InterProcessSemaphoreV2 {
     const { data, reentrant } = options;
     super(client, path, 1, { data });
     this.#exclusion = new FairLock(client, path, { lineName: 'lock-', data: SEMAPHORE_MUTEX, reentrant });
+  }
+
+  override acquire(options?: LockAcquireOptions): Promise<Ownership> {
+    return super.acquire(options);
+  }
+
+  override tryAcquire(options?: LockAcquireOptions): Promise<Ownership | undefined> {
+    return super.tryAcquire(options);
+  }
+
+  override using<T>(work: (lease: Ownership) => Returned<T>, options?: LockAcquireOptions): Promise<T> {
+    return super.using(work, options);
   }
 
   protected override get exclusion(): FairLock {

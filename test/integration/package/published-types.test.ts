@@ -12,7 +12,7 @@ const ENTRIES = Object.values(JSON.parse(readFileSync(`${dist}../package.json`, 
 );
 const MAIN = `${dist}main.ts`;
 const PROGRAM = `
-import { type CuratorFramework, DistributedQueue, InterProcessMultiLock, JobQueue, LeaderLatch, NodeCache } from './index.js';
+import { type CuratorFramework, DistributedQueue, InterProcessMultiLock, InterProcessMutex, JobQueue, lockManager, LeaderLatch, NodeCache } from './index.js';
 declare const client: CuratorFramework;
 const [latch, cache, queue] = [new LeaderLatch(client, '/a'), new NodeCache(client, '/b'), new DistributedQueue(client, '/c')];
 for (const recipe of [latch, cache]) recipe.on('error', (error) => error);
@@ -31,6 +31,21 @@ latch.on('notLeader', (held) => {
 await client.withSession(async ({ signal }) => signal.reason.nothing);
 const jobs = new JobQueue<string, number>(client, '/e');
 import { fromEvent, map, of } from 'rxjs';
+const [locks, mutex] = [lockManager(client, '/l'), new InterProcessMutex(client, '/m')];
+(await locks.request('a', () => of(1))).toFixed();
+(await locks.request('a', async () => of(1))).toFixed();
+(await mutex.using(async () => of(1))).toFixed();
+(await locks.request('a', { ifAvailable: true }, (lock) => (lock ? Promise.resolve(1) : 'busy'))).toString();
+(await locks.request('a', { ifAvailable: true }, (lock) => lock && of(1)))?.toFixed();
+(await locks.request<number | null>('a', { ifAvailable: true }, async (lock) => lock && of(1)))?.toFixed();
+(await locks.request('a', { ifAvailable: true }, async () => 1))?.toFixed();
+// @ts-expect-error
+(await locks.request('a', { ifAvailable: true }, () => 1)).toFixed();
+// @ts-expect-error
+await locks.request('a', { ifAvailable: true }, (lock) => lock.token);
+export const viaRequest = <T>(work: () => Promise<T>): Promise<T> => locks.request('a', work);
+export const viaUsing = <T>(work: () => T | Promise<T>): Promise<T> => mutex.using(work);
+await new InterProcessMultiLock(client, [mutex]).using((owner) => mutex.using(() => 1, { owner }));
 jobs.work(({ data }) => of(data.length));
 jobs.work(async ({ data }) => (data === '' ? 0 : of(data).pipe(map(({ length }) => length))));
 new JobQueue<string, { state: 'sent' | 'refused' }>(client, '/h').work(() => of(1).pipe(map(() => ({ state: 'sent' as const }))));

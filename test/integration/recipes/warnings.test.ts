@@ -5,7 +5,6 @@ import { root, run } from '../../support/process/user.fixture.ts';
 
 async function warningsOf(body: string): Promise<string[]> {
   const program = `
-    import { of, lastValueFrom } from 'rxjs';
     import * as curator from 'curator-ts';
     import { TestingClock, TestingServer } from 'curator-ts/testing';
     const warnings = [];
@@ -14,7 +13,6 @@ async function warningsOf(body: string): Promise<string[]> {
     const server = await TestingServer.start({ clock });
     const client = await curator.connect(server.connectString, { clock });
     const pass = (ms) => clock.advance(ms, { waitForHandlers: true });
-    const locks = curator.lockManager(client, '/locks');
     ${body}
     await client.close();
     await server.close();
@@ -70,51 +68,5 @@ describe.concurrent('a queue whose path is gone', () => {
   it('does not warn of a path that it never had', async () => {
     const body = `queue.onMessage(() => undefined); await pass(120_000); await queue.put('x'); await pass(2_000);`;
     expect(await warningsOf(withQueue('', body))).toEqual([]);
-  });
-});
-
-describe.concurrent('ifAvailable', () => {
-  it.each([
-    ['() => 1', 1],
-    ['(lock) => lock && 1', 0],
-  ])('with the callback %s warns %i times', async (callback, count) => {
-    const warnings = await warningsOf(
-      `for (const name of 'ab') await locks.request(name, { ifAvailable: true }, ${callback});`,
-    );
-    expect(warnings).toEqual(Array(count).fill(expect.stringContaining('the callback also runs without the lock')));
-  });
-});
-
-const HOLDERS = {
-  request: `(work) => locks.request('a', work)`,
-  mutex: `(work) => new curator.InterProcessMutex(client, '/l').using(work)`,
-  'read lock': `(work) => new curator.InterProcessReadWriteLock(client, '/l').readLock.using(work)`,
-  semaphore: `(work) => new curator.InterProcessSemaphoreV2(client, '/l', 2).using(work)`,
-  'semaphore mutex': `(work) => new curator.InterProcessSemaphoreMutex(client, '/l').using(work)`,
-  'multi lock': `(work) => new curator.InterProcessMultiLock(client, ['/l', '/m']).using(work)`,
-};
-
-/** Calls twice, and fails unless the caller gets the callback's own result. */
-const returning = (holder: string, result: string) => `
-  for (const _ of [1, 2]) {
-    const result = ${result};
-    if ((await (${holder})(async () => result)) !== (await result)) throw new Error('another result');
-  }`;
-
-describe.concurrent("a lock's callback that returns work which has not begun", () => {
-  const lazy = [expect.stringMatching(/runs without the lock: return lastValueFrom/)];
-
-  it.each(Object.entries(HOLDERS))('warns once in a %s', async (_, holder) =>
-    expect(await warningsOf(returning(holder, 'of(1)'))).toEqual(lazy),
-  );
-
-  it.each(['(async function* () {})()', '(function* () {})()'])('warns once of %s', async (result) =>
-    expect(await warningsOf(returning(HOLDERS.request, result))).toEqual(lazy),
-  );
-
-  it('does not warn of the remedies, or of other results', async () => {
-    const refusing = `new Proxy({}, { has() { throw new Error('no'); } })`;
-    const results = ['lastValueFrom(of(1))', '{ values: of(1) }', 'new Map()', '[1].values()', 'null', refusing];
-    expect(await warningsOf(results.map((result) => returning(HOLDERS.request, result)).join(''))).toEqual([]);
   });
 });

@@ -132,10 +132,11 @@ const locks = [
   ).slice(0, 1),
   ...lockRows('InterProcessSemaphoreV2', 'of a semaphore', semaphore),
   ...lockRows(
-    'InterProcessSemaphoreV2',
+    'InterProcessSemaphoreMutex',
     'of a semaphore mutex',
     (client) => new InterProcessSemaphoreMutex(client, PATH),
-  ).slice(0, 1),
+  ),
+  ...usingRow('InterProcessSemaphoreMutex', (client) => new InterProcessSemaphoreMutex(client, PATH)),
   ...lockRows('InterProcessMultiLock', 'of two locks', multi, mutex),
   ...usingRow('FairLock', mutex),
   ...usingRow('InterProcessSemaphoreV2', semaphore),

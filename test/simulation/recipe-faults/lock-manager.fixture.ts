@@ -60,6 +60,12 @@ export const lists: Habit = async (program) => {
   await Promise.all(Array.from({ length: actor.between([1, 2]) }, one));
 };
 
+/** A known name stays taken for so long that lists step aside. */
+export const slowHolds: Habit = async (program) => {
+  await program.actor.pause([0, 4000]);
+  await program.request(program.knownName(), [500, 1500]);
+};
+
 /** Without faults, `query` shows each earlier request of its client that outlasts it. */
 export const queries: Habit = async (program) => {
   await program.untilNextName();
@@ -126,7 +132,7 @@ class Program {
   }
 
   /** Requests, works and releases, once. Only a request with a limit or with `ifAvailable` may come to nothing. */
-  async request(wanted: string | readonly string[]): Promise<void> {
+  async request(wanted: string | readonly string[], holdMs?: readonly [number, number]): Promise<void> {
     const { actor } = this;
     const options = this.#options();
     const names = [...new Set([wanted].flat())];
@@ -140,7 +146,8 @@ class Program {
         isAnswered = true;
         if (lock !== null) {
           if (names.length > 1) this.#run.mark('held as one');
-          return this.#workAndEnd(this.#requests.granted(request, lock));
+          const hold = this.#requests.granted(request, lock);
+          return holdMs ? actor.pause(holdMs).then(() => this.#workAndEnd(hold)) : this.#workAndEnd(hold);
         }
         if (!options.ifAvailable || (this.#isCalm && this.#requests.isAlone(request)))
           this.#run.violation(`R-FIFO: ${actor.name} is refused ${names} without a cause`);

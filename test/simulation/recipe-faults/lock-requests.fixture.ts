@@ -6,7 +6,8 @@
  *   client exclude each other too.
  * - P-LOCK: see `lock-demand.fixture.ts`.
  * - R-FIFO: before a grant, the tree showed a znode of that client for each name, and no other client's in its way.
- * - R-CALLS: of one client's requests that exclude each other, the earlier call is granted first.
+ * - R-CALLS: of one client's requests that exclude each other, the earlier call is granted first. Only a list that
+ *   has waited a while may be passed, and only by a request that lacks one of its names.
  * - R-FOLDER: a folder that stays is a container. Without faults, none stays of a name that was used once.
  */
 import { CONTAINER_OWNER } from '../../../server/src/tree/owner.ts';
@@ -14,6 +15,9 @@ import type { Activity, Wait } from '../../support/simulator/harm/harm.ts';
 import { ROUNDING_MS } from './holdings.fixture.ts';
 import { type Ask, asking, READER_SHARE } from './lock-demand.fixture.ts';
 import { type Actor, isDead, type RecipeWorld } from './recipe-world.fixture.ts';
+
+/** A list's first look at its line, less what a clock may drift. */
+const STEPS_ASIDE_AFTER_MS = 240;
 
 export type Mode = 'exclusive' | 'shared';
 
@@ -30,6 +34,7 @@ export interface Wish {
 export interface Request extends Wish {
   /** The names for which the tree has not shown its turn yet. */
   readonly notDue: Set<string>;
+  readonly askedAt: number;
   readonly wait: Wait;
   readonly ask: Ask;
   /** A later call of the same client that was granted first. */
@@ -110,7 +115,7 @@ export class LockRequests {
       !living(this.#waiting).some((other) => other.names.length > 1 && overlap(other, wish));
     const wait = this.#run.awaits(`the grant of ${described(wish)}`, isFree);
     const ask = asking(this.#run, wish.actor, { names: wish.names, share: wish.mode === 'shared' ? READER_SHARE : 1 });
-    const request = { ...wish, notDue: new Set(wish.names), wait, ask };
+    const request = { ...wish, notDue: new Set(wish.names), askedAt: this.#run.world.nowMs, wait, ask };
     for (const other of this.#waiting) {
       if (!exclude(other, wish)) continue;
       if (other.actor === wish.actor) this.#run.mark('asked behind an own request');
@@ -267,8 +272,10 @@ export class LockRequests {
     if (!request.isManaged) return;
     for (const earlier of this.#waiting) {
       if (earlier === request) return;
-      if (earlier.isManaged && earlier.actor === request.actor && exclude(earlier, request))
-        earlier.overtakenBy = request;
+      if (!earlier.isManaged || earlier.actor !== request.actor || !exclude(earlier, request)) continue;
+      const mayBeAside = this.#run.world.nowMs - earlier.askedAt >= STEPS_ASIDE_AFTER_MS;
+      if (mayBeAside && earlier.names.some((name) => !request.names.includes(name))) this.#run.mark('passed a list');
+      else earlier.overtakenBy = request;
     }
   }
 

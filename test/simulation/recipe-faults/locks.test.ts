@@ -18,7 +18,7 @@ import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { dueOfReadWriteLock, Holdings, inLine } from './holdings.fixture.ts';
 import { runIfAvailableCrowd, runStartUnderLoad, runTryingCrowd, TRIED_LOCKS } from './lock-crowds.fixture.ts';
 import { asking } from './lock-demand.fixture.ts';
-import { bursts, knownNames, lists, newNames, queries, runLockManager } from './lock-manager.fixture.ts';
+import { bursts, knownNames, lists, newNames, queries, runLockManager, slowHolds } from './lock-manager.fixture.ts';
 import {
   acquired,
   LOCK_MARKS,
@@ -428,6 +428,11 @@ describe('in every seed of lockManager', seeded(), () => {
   it('lists in any order hold each of their names, without deadlock', async () => {
     const run = (life: Life) => runLockManager(life, [lists, lists]);
     await runLives({ name: 'lists in any order', file, covers: [...met, 'held as one'], run });
+  });
+
+  it('lists that step aside for a slow holder keep their tokens in order, and are granted', async () => {
+    const run = (life: Life) => runLockManager(life, [lists, lists, slowHolds]);
+    await runLives({ name: 'lists that step aside', file, covers: [...met, 'held as one', 'passed a list'], run });
   });
 
   it('without faults, a name that was used once leaves no folder, and a query shows earlier requests', async () => {

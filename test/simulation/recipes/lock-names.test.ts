@@ -1,6 +1,7 @@
 /** Locks on many names, most of them new: what they cost and leave, their order, and lists. */
 import { describe, expect, it } from 'vitest';
 import {
+  InterProcessMultiLock,
   InterProcessMutex,
   InterProcessReadWriteLock,
   InterProcessSemaphoreV2,
@@ -145,9 +146,8 @@ describe('the callers of one client', () => {
   const KINDS = {
     lockManager: (client) => (work) => lockManager(client, '/locks').request('a', work),
     'a list': (client) => (work, index) => lockManager(client, '/locks').request([`own-${index}`, 'a'], work),
-    'a mutex': (client) => (work) => new InterProcessMutex(client, '/locks/a', { reentrant: false }).using(work),
-    'a write lock': (client) => (work) =>
-      new InterProcessReadWriteLock(client, '/locks/a', { reentrant: false }).writeLock.using(work),
+    'a mutex': (client) => (work) => new InterProcessMutex(client, '/locks/a').using(work),
+    'a write lock': (client) => (work) => new InterProcessReadWriteLock(client, '/locks/a').writeLock.using(work),
     'a semaphore': (client) => (work) => new InterProcessSemaphoreV2(client, '/slots/a', 1).using(work),
   };
 
@@ -270,6 +270,103 @@ describe('a list', () => {
       return signal.reason;
     };
     expect(await run.perform(() => locks.request(['a', 'b'], work))).toMatchObject({ reason: 'NODE_DELETED' });
+  });
+});
+
+describe.each([
+  ['a list', (client) => (names, work) => lockManager(client, '/locks').request(names, work)],
+  [
+    'a multi lock',
+    (client) => (names, work) =>
+      new InterProcessMultiLock(
+        client,
+        names.map((name) => `/locks/${name}`),
+      ).using(work),
+  ],
+])('%s beside other holders', (_, listOf) => {
+  it('frees its other names while one is stuck, rests, and runs when that is free', async () => {
+    const { run, theirs, hold, znodes } = await start();
+    const release = await hold('z');
+    const tokens: bigint[] = [];
+    const note = (held) => void tokens.push(held.token ?? held.parts[0].token);
+    await run.perform(() => void listOf(run.client)(['z', 'a'], note));
+    await run.runFor(1_000);
+    await run.performElsewhere(() => theirs.request(['a', 'b'], { timeoutMs: 100 }, note));
+    await run.perform(() => listOf(run.client)(['a', 'b'], note));
+    const { lastZxid } = run.server.database;
+    await run.runFor(10_000);
+    expect([tokens.length, znodes().length, run.server.database.lastZxid]).toEqual([2, 2, lastZxid]);
+    await release();
+    expect([tokens.length, znodes()]).toEqual([3, []]);
+    expect(tokens).toEqual(tokens.toSorted((a, b) => Number(a - b)));
+  });
+
+  it.each([
+    ['a', 'b'],
+    ['b', 'a'],
+  ])('does not deadlock with a holder of %s that asks for %s', async (outer, inner) => {
+    const { run, locks, sleep } = await start();
+    const order: string[] = [];
+    const nest = () => sleep(200).then(() => locks.request(inner, () => order.push('nested')));
+    const list = () => listOf(run.client)(['a', 'b'], () => order.push('list'));
+    await run.perform(() => Promise.all([locks.request(outer, nest), sleep(100).then(list)]));
+    expect(order).toEqual(['nested', 'list']);
+  });
+
+  it.each([20, 900, 30_000])('is not starved by holders of %i ms that never leave a name free', async (holdMs) => {
+    const { run, theirs, sleep } = await start();
+    let isDone = false;
+    const pause = (ms) => new Promise<void>((resolve) => run.other.clock.after(ms, resolve));
+    const keepBusy = async (name, index) => {
+      await pause((index * holdMs) / 4);
+      while (!isDone) await theirs.request(name, () => pause(holdMs));
+    };
+    await run.performElsewhere(() => void Promise.all([...'abab'].map(keepBusy)));
+    await run.runFor(2 * holdMs);
+    await run.perform(() => void sleep(1).then(() => listOf(run.client)(['a', 'b'], () => (isDone = true))));
+    for (let turn = 0; turn < 20 && !isDone; turn++) await run.runFor(holdMs);
+    expect(isDone).toBe(true);
+  });
+});
+
+describe('a list that waits', () => {
+  it('keeps all its places in a long line that moves', async () => {
+    const { run, locks, sleep } = await start();
+    const order: unknown[] = [];
+    const request = (names, label) => locks.request(names, () => sleep(100).then(() => order.push(label)));
+    const all = () => [...times(30, (index) => request('a', index)), request(['a', 'b'], 'list'), request('b', 'last')];
+    await run.perform(() => Promise.all(all()));
+    expect(order).toEqual([...times(30, Number), 'list', 'last']);
+  });
+
+  it('stays in front of the later calls of its client for the stuck name', async () => {
+    const { run, locks, hold, sleep } = await start();
+    const release = await hold('z');
+    const order: number[] = [];
+    const wanted = [['a', 'z'], 'z', ['z', 'a'], ['b', 'z'], 'z'];
+    const request = (names, index) => locks.request(names, () => sleep(2_000).then(() => order.push(index)));
+    await run.perform(() => void Promise.all(wanted.map(request)));
+    await run.runFor(5_000);
+    await release();
+    await run.runFor(11_000);
+    expect(order).toEqual([0, 1, 2, 3, 4]);
+  });
+
+  it('rejects, and names the remedy, if one nesting holder after another blocks it', async () => {
+    const { run, locks, theirs } = await start();
+    let [isDone, turns] = [false, 0];
+    const pause = () => new Promise<void>((resolve) => run.other.clock.after(50, resolve));
+    const keepNesting = async () => {
+      while (!isDone) await theirs.request('a', () => pause().then(() => theirs.request('b', () => turns++)));
+    };
+    await run.performElsewhere(() => void Promise.all(times(3, keepNesting)));
+    await run.runFor(500);
+    let outcome: unknown;
+    await run.perform(() => void locks.request(['a', 'b'], () => 'held').catch((error) => error).then((result) => (outcome = result)));
+    await run.runFor(50_000);
+    isDone = true;
+    expect(outcome).toMatchObject({ code: 'ACQUIRE_TIMEOUT', message: expect.stringContaining('as one list') });
+    expect(turns).toBeGreaterThan(50);
   });
 });
 

@@ -241,11 +241,11 @@ it('a selector closes at once without a connection', async () => {
 
 it.each([
   [false, 'rejected'],
-  [true, 'fulfilled'],
+  [undefined, 'fulfilled'],
 ])('two multi locks in opposite orders, with inPathOrder %s: the first is %s', async (inPathOrder, status) => {
   const run = await connected();
   const use = (...paths: string[]) =>
-    new InterProcessMultiLock(run.client, paths, { inPathOrder }).using(() => undefined, { timeoutMs: 1000 });
+    new InterProcessMultiLock(run.client, paths, { inPathOrder }).using(() => undefined, { timeoutMs: 400 });
   const [first] = await run.perform(() => Promise.allSettled([use('/a', '/b'), use('/b', '/a')]));
   expect(first.status).toBe(status);
 });

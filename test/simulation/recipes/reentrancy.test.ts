@@ -1,6 +1,6 @@
 /** Who is inside a lock besides its holder? On a server in simulated time. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
 import { states, watch } from 'zookeeper-client-ts/rx';
 import {
@@ -44,6 +44,7 @@ async function enters(client, options = {}, path = '/lock') {
 
 describe.each(Object.entries(locks))('code inside the `using` of a %s', (_, lockOf) => {
   it.each([
+    { ofClient: undefined, ofLock: undefined, isInside: false },
     { ofClient: undefined, ofLock: true, isInside: true },
     { ofClient: undefined, ofLock: false, isInside: false },
     { ofClient: true, ofLock: undefined, isInside: true },
@@ -53,25 +54,77 @@ describe.each(Object.entries(locks))('code inside the `using` of a %s', (_, lock
   ])('follows the option reentrant: %o', async ({ ofClient, ofLock, isInside }) => {
     const { run, client } = await clientWith(ofClient);
     const options = { reentrant: ofLock };
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
     expect(await run.perform(() => lockOf(client, options).using(() => enters(client, options)))).toBe(isInside);
-    expect(warn.mock.calls.join()).not.toContain('reentrant');
-    warn.mockRestore();
+  });
+
+  const asks = {
+    mutex: (client) => new InterProcessMutex(client, '/lock'),
+    'read lock': (client) => new InterProcessReadWriteLock(client, '/lock').readLock,
+    'multi lock': (client) => new InterProcessMultiLock(client, ['/third', '/lock']),
+  };
+
+  describe.each(Object.entries(asks))('that asks for the %s', (_, askOf) => {
+    /** Calls inside a holder that ends with the call, or after `holdMs`. Gives the call's result or error. */
+    async function nested(optionsOf, holdMs = 100_000) {
+      const run = await connected();
+      const { client } = run;
+      let outcome: { result: unknown; ms: number } | undefined;
+      const work = (owner) => {
+        const began = client.clock.now();
+        const call = askOf(client)
+          .using(() => 'entered', optionsOf(owner))
+          .catch((error) => error)
+          .then((result) => (outcome = { result, ms: Math.round((client.clock.now() - began) / 1_000) * 1_000 }));
+        return Promise.race([call, new Promise((resolve) => client.clock.after(holdMs, resolve))]);
+      };
+      await run.perform(() => void lockOf(client).using(work));
+      await run.runFor(40_000);
+      expect(run.childrenAt('/lock').filter((name) => name.startsWith('_c_'))).toEqual([]);
+      return outcome;
+    }
+
+    it('enters with { owner }', async () =>
+      expect(await nested((owner) => ({ owner }))).toEqual({ result: 'entered', ms: 0 }));
+
+    it('waits for a holder that does not await it', async () =>
+      expect(await nested(() => ({}), 20_000)).toEqual({ result: 'entered', ms: 20_000 }));
+
+    it('rejects after 30 s, and names { owner }', async () =>
+      expect(await nested(() => ({}))).toMatchObject({
+        result: { code: 'RECIPE_STATE', message: expect.stringMatching(/^\/lock .*{ owner }/) },
+        ms: 30_000,
+      }));
   });
 });
 
-it('a lock without the option re-enters by context, and warns once for a client', async () => {
-  const { run, client } = await clientWith(undefined);
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  const mutex = new InterProcessMutex(client, '/with-owner');
-  await run.perform(() => mutex.using((owner) => mutex.using(() => undefined, { owner })));
-  for (const path of ['/first', '/second']) {
-    expect(await run.perform(() => new InterProcessMutex(client, path).using(() => enters(client, {}, path)))).toBe(
-      true,
-    );
-  }
-  expect(warn.mock.calls.map(String)).toEqual([expect.stringMatching(/\/first.*limiter.*reentrant: false/)]);
-  warn.mockRestore();
+it('a nested call whose own limit ends first names { owner } too', async () => {
+  const run = await connected();
+  const mutex = new InterProcessMutex(run.client, '/lock');
+  await expect(run.perform(() => mutex.using(() => mutex.acquire({ timeoutMs: 100 })))).rejects.toMatchObject({
+    code: 'ACQUIRE_TIMEOUT',
+    message: expect.stringContaining('{ owner }'),
+  });
+});
+
+it.each([
+  ['behind another holder', undefined, 10],
+  ['behind that holder, with reentrant: false', false, 50_000],
+])("a call from a holder's context waits for over 30 s %s", async (_, reentrant, holdMs) => {
+  const run = await connected();
+  const mutex = new InterProcessMutex(run.client, '/lock', { reentrant });
+  const sleep = (ms) => new Promise<void>((resolve) => run.client.clock.after(ms, resolve));
+  let hasEntered = false;
+  await run.perform(() => {
+    void mutex.using(() => {
+      void mutex.using(() => (hasEntered = true));
+      return sleep(holdMs);
+    });
+    void mutex.using(() => sleep(50_000 - holdMs));
+  });
+  await run.runFor(49_000);
+  expect(hasEntered).toBe(false);
+  await run.runFor(2_000);
+  expect(hasEntered).toBe(true);
 });
 
 it('a lock that is not re-entrant still admits an explicit owner', async () => {

@@ -1,4 +1,5 @@
 /** `lockManager` against the W3C text, on a server in simulated time. */
+import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { toHex } from 'zookeeper-client-ts/internal';
 import { InterProcessMutex, InterProcessReadWriteLock, lockManager } from 'zookeeper-recipes-ts';
@@ -71,6 +72,14 @@ describe('request', () => {
     expect([await isFree('a'), await isFree('a', 'shared'), await isFree('b')]).toEqual([false, true, true]);
     await hold('a');
     expect(await isFree('a', 'shared')).toBe(false);
+  });
+
+  it('with ifAvailable skips a callback that has no parameter, and runs it under a free lock', async () => {
+    const { run, locks, hold } = await start();
+    await hold('a');
+    const request = (name) => run.perform(() => locks.request(name, { ifAvailable: true }, () => 'ran'));
+    expect([await request('a'), await request(['a', 'b']), await request('b')]).toEqual([undefined, undefined, 'ran']);
+    expect(await run.perform(() => locks.request('a', { ifAvailable: true }, (lock) => of(lock)))).toBeNull();
   });
 
   it('ends its wait with the signal, but not its callback', async () => {
