@@ -362,7 +362,13 @@ describe('a list that waits', () => {
     await run.performElsewhere(() => void Promise.all(times(3, keepNesting)));
     await run.runFor(500);
     let outcome: unknown;
-    await run.perform(() => void locks.request(['a', 'b'], () => 'held').catch((error) => error).then((result) => (outcome = result)));
+    await run.perform(
+      () =>
+        void locks
+          .request(['a', 'b'], () => 'held')
+          .catch((error) => error)
+          .then((result) => (outcome = result)),
+    );
     await run.runFor(50_000);
     isDone = true;
     expect(outcome).toMatchObject({ code: 'ACQUIRE_TIMEOUT', message: expect.stringContaining('as one list') });

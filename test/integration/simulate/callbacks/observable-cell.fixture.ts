@@ -22,9 +22,10 @@ export async function compareWithPromise(place: Place, end: End): Promise<void> 
   expect(subscriptions.begun).toBe(seen.calls.length - Number(end === 'comes after the signal'));
   const open = Number(end === 'never ends' && place.observable === 'runs without a signal');
   expect(subscriptions.ended).toBe(subscriptions.due - open);
-  const isReported = seen.lines.some((line) => line.includes('the bug'));
+  // A lock's error goes to its caller, and not to the log.
+  const isReported = seen.lines.some((line) => line.includes('the bug')) || seen.hasCallerFailed;
   expect(isReported).toBe(end === 'fails');
-  if (end === 'completes' || open > 0) return;
+  if (end === 'completes' || open > 0 || seen.hasCallerFailed) return;
   expect(seen.calls.length, 'the work is not done, and is called again').toBeGreaterThan(1);
 }
 
@@ -35,6 +36,7 @@ export async function checkNotSubscribed(place: Place): Promise<void> {
 async function run(place: Place, end: End, form: 'Observable' | 'promise') {
   let seen: Seen = { calls: [], entries: [], finished: 0 };
   let subscriptions = { begun: 0, due: 0, ended: 0 };
+  let hasCallerFailed = false;
   await simulate({ seeds: 1, budgetMs: Number.POSITIVE_INFINITY }, async (world) => {
     // The first seed runs twice.
     seen = { calls: [], entries: [], finished: 0 };
@@ -70,11 +72,18 @@ async function run(place: Place, end: End, form: 'Observable' | 'promise') {
     );
     await provoke(place, [self], hosts);
     await sleep(endAt - Date.now());
+    hasCallerFailed = /the caller got:.*the bug/.test(String(self.output));
   });
   const { calls, entries, shutdownMs } = seen;
   expect(calls, 'the code is called').not.toEqual([]);
   // The stacks differ.
-  return { calls, shutdownMs, lines: entries.map(({ line }) => line.split('\n')[0] ?? ''), subscriptions };
+  return {
+    calls,
+    shutdownMs,
+    hasCallerFailed,
+    lines: entries.map(({ line }) => line.split('\n')[0] ?? ''),
+    subscriptions,
+  };
 }
 
 function resultOf(end: End): string {

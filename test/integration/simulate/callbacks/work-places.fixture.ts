@@ -40,6 +40,8 @@ const NEXT_LEADS = 'somebody must lead, and the next one does when the session h
 const NEXT_OWNS = 'somebody must own the key, and the next one does when the session has ended';
 const EACH_START = 'the program calls it again at each start';
 
+const locked = (...given: Parameters<typeof guarded>): Place => ({ ...guarded(...given), observable: 'runs' });
+
 const job = (name: string, options: WorkOptions, hangs: RegExp): Place => ({
   name,
   covers: ['JobHandler', 'ObservableOf.subscribe'],
@@ -232,16 +234,18 @@ export const WORK_PLACES: Place[] = [
       await latch.pause();
     },
   },
-  guarded("a lock's callback", ['FairLock.using(work)'], (client, code) =>
+  locked("a lock's callback", ['FairLock.using(work)'], (client, code) =>
     new InterProcessMutex(client, PATH).using(code),
   ),
-  guarded("a multi-lock's callback", ['InterProcessMultiLock.using(work)'], (client, code) =>
+  locked("a multi-lock's callback", ['InterProcessMultiLock.using(work)'], (client, code) =>
     new InterProcessMultiLock(client, [PATH, `${PATH}-2`]).using(code),
   ),
-  guarded("a semaphore's callback", ['InterProcessSemaphoreV2.using(work)'], (client, code) =>
-    new InterProcessSemaphoreV2(client, PATH, 1).using(code),
+  locked(
+    "a semaphore's callback",
+    ['InterProcessSemaphoreV2.using(work)', 'InterProcessSemaphoreMutex.using(work)'],
+    (client, code) => new InterProcessSemaphoreV2(client, PATH, 1).using(code),
   ),
-  guarded("a web lock's callback", ['LockManager.request(callback)'], (client, code) =>
+  locked("a web lock's callback", ['LockManager.request(callback)'], (client, code) =>
     lockManager(client, PATH).request('cart', code),
   ),
   guarded(
