@@ -173,7 +173,7 @@ export class OwnedZnode {
    * @throws OwnershipLostError if none is held at this moment
    */
   share(): Ownership {
-    if (!this.#isHeld()) throw new OwnershipLostError(this.path, 'RELEASED');
+    if (![...this.#handles].some(inside.isValid)) throw new OwnershipLostError(this.path, 'RELEASED');
     return this.#newHandle();
   }
 

@@ -18,7 +18,7 @@ import {
   type RetryPolicy,
   type Stat,
 } from 'zookeeper-client-ts';
-import { checkOptions, isAskedToStop, optionNames, withJson } from 'zookeeper-client-ts/internal';
+import { checkOptions, optionNames, withJson, workloadOf } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout } from '../call/acquire-timeout.ts';
 import { type CallLimit, LimitedCalls, READ, type RequestTerms } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
@@ -241,19 +241,20 @@ export class AtomicZnode<T, Missing> {
   ) {
     // The caller may hold this lock, and has no way to pass its handle. A second holder only causes conflicts.
     const mutex = new InterProcessMutex(this.#client, path, { reentrant: true });
-    let held: Ownership | undefined;
+    // A drain waits for the change, so it must grant the lock.
+    const work = { kind: 'write', describe: () => `a change of ${this.path}` } as const;
+    let held: Ownership;
     try {
-      held = await mutex.acquire({ timeoutMs, signal: request.signal });
+      held = await workloadOf(this.#client).call(work, () => mutex.acquire({ timeoutMs, signal: request.signal }));
     } catch (error) {
       if (hasCode<AcquireTimeoutError>(error, 'ACQUIRE_TIMEOUT') && !request.signal.aborted) return undefined;
-      // A drain may refuse the lock, and the change can do without it.
-      if (!isAskedToStop(error) || request.signal.aborted) throw error;
+      throw error;
     }
     try {
       // Losing the lock is harmless: it only reduces conflicts. The version check protects the value.
       return await this.#tryUnder(retry, request);
     } finally {
-      await held?.release().catch((error: unknown) => this.#client.reportError(error, { path: this.path }));
+      await held.release().catch((error: unknown) => this.#client.reportError(error, { path: this.path }));
     }
   }
 

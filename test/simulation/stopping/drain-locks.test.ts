@@ -291,3 +291,21 @@ it('a drain fails no change of an atomic value that waits for its lock', async (
   await drain();
   expect(await changed).toMatchObject({ succeeded: true, postValue: 50 });
 });
+
+it('a holder can write under its lock and re-enter it after the signal of a drain, but not after a loss', async () => {
+  const { run, drain } = await stage();
+  const mutex = new InterProcessMutex(run.client, '/w');
+  const write = (held, path) => held.transaction([held.op.create(path)]);
+  const done = mutex.using(async (held) => {
+    await aborted(held.signal);
+    await write(held, '/saved');
+    await mutex.using((again) => write(again, '/saved/again'), { owner: held });
+    await run.client.delete(held.path);
+    return await Promise.allSettled([write(held, '/lost')]).then(([first]) =>
+      Promise.allSettled([mutex.acquire({ owner: held })]).then(([second]) => [first.status, second.status]),
+    );
+  });
+  await run.runFor(100);
+  await drain();
+  expect([await done, run.childrenAt('/saved')]).toEqual([['rejected', 'rejected'], ['again']]);
+});

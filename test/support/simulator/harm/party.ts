@@ -114,7 +114,7 @@ export class Party {
   }
 
   get #hasCause(): boolean {
-    const { isConnected, answeredAt, sessionTimeoutMs } = this.#tap;
+    const { isConnected, answeredAt, contactAt, sessionTimeoutMs } = this.#tap;
     if (this.process.state === 'dead' || (this.#graceShare === 0 && !isConnected)) return true;
     // Answers alone prove nothing.
     if (this.#isProven)
@@ -122,7 +122,9 @@ export class Party {
         this.#hinderedMsSince(this.now - sessionTimeoutMs) > PROOF_HINDRANCE_SHARE * sessionTimeoutMs + ROUNDING_MS
       );
     const silentMs = this.now - answeredAt;
-    const patienceMs = (isConnected ? 1 : this.#graceShare) * sessionTimeoutMs * (1 - this.#drift);
+    // After a handshake, the grace still runs until the first answer has brought the server's promise.
+    const isPromised = isConnected && answeredAt >= contactAt;
+    const patienceMs = (isPromised ? 1 : this.#graceShare) * sessionTimeoutMs * (1 - this.#drift);
     if (silentMs < patienceMs - ROUNDING_MS) return false;
     // The lease has run down. That needs a cause too.
     return this.#hinderedMsSince(answeredAt) > patienceMs / 2;
