@@ -18,6 +18,12 @@ export const ONE_ATTEMPT: unique symbol = Symbol.for('curator-ts.one-attempt');
 /** The option that sets the id in the name of a protected create. It must be as unique as a random UUID. */
 export const PROTECTED_ID: unique symbol = Symbol.for('curator-ts.protected-id');
 
+/**
+ * The option for the deletion of a znode whose name may come again. Each attempt reads the stat first, and deletes the znode
+ * only if this function accepts it. Otherwise ours is gone, and the call succeeds.
+ */
+export const IS_OURS: unique symbol = Symbol.for('curator-ts.is-ours');
+
 /** The member of a client that holds its view for bookkeeping. */
 export const BOOKKEEPING: unique symbol = Symbol.for('curator-ts.bookkeeping');
 

@@ -1,6 +1,6 @@
 /** delete: removes a znode (Curator's `DeleteBuilder`). */
 
-import { NO_SESSION } from 'zookeeper-protocol-ts';
+import { NO_SESSION, type Stat } from 'zookeeper-protocol-ts';
 import { ConnectionLossError, hasCode } from '../errors.ts';
 import { isRefused, isTransient } from '../failure-table.ts';
 import type { Evidence } from '../resend/evidence.ts';
@@ -9,7 +9,7 @@ import { checkOptions } from '../usage-warnings.ts';
 import { checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
-import { FATE } from './call-fate.ts';
+import { FATE, IS_OURS } from './call-fate.ts';
 import { TreeDeletion } from './delete-tree.ts';
 import { CallModifiers } from './modifiers.ts';
 import { type OperationOptions, operationOptionNames, type RetryingCaller } from './operation-options.ts';
@@ -29,6 +29,8 @@ export interface DeleteOptions extends OperationOptions {
    * that may be a successor stays, with an `error` event.
    */
   readonly guaranteed?: boolean | undefined;
+  /** @internal */
+  readonly [IS_OURS]?: ((stat: Stat) => boolean) | undefined;
 }
 
 const OPTIONS = operationOptionNames<keyof DeleteOptions>({
@@ -63,6 +65,7 @@ class Deletion implements Write<void> {
   readonly #version: number;
   readonly #tree: TreeDeletion | undefined;
   readonly #looks: boolean;
+  readonly #isOurs: ((stat: Stat) => boolean) | undefined;
   #isQuiet: boolean;
   /** The latest request that got no reply. */
   #lost: LostWrite | undefined;
@@ -74,10 +77,19 @@ class Deletion implements Write<void> {
     this.#version = checkVersion(options.version);
     this.#tree = options.children ? new TreeDeletion(scope, this.#target, this.#version) : undefined;
     this.#looks = options[FATE] === undefined;
+    this.#isOurs = options[IS_OURS];
     this.#isQuiet = options.quietly ?? false;
   }
 
   attempt(zk: ZooKeeper, caller: RetryingCaller | undefined): Promise<void> {
+    const isOurs = this.#isOurs;
+    if (isOurs === undefined) return this.#send(zk, caller);
+    return zk
+      .exists(this.#target, { [CALLER]: caller })
+      .then((stat) => (stat !== undefined && isOurs(stat) ? this.#send(zk, caller) : undefined));
+  }
+
+  #send(zk: ZooKeeper, caller: RetryingCaller | undefined): Promise<void> {
     const onUnanswered = () => {
       this.#lost = { write: this, ...zk.loss };
       caller?.lookFirst(this.#lost);
@@ -120,6 +132,8 @@ class Deletion implements Write<void> {
   }
 
   async #lookLater(zk: ZooKeeper): Promise<Finding> {
+    // A server that lags could still show our znode.
+    if (this.#isOurs !== undefined) await zk.catchUp();
     if (!this.#looks) return NOT_APPLIED;
     if (this.#lost !== undefined) return (await findOut(zk, [this.#lost]))[0] ?? UNKNOWN;
     // Nothing was sent. But our own ephemeral may have ended with its session, and another client may have taken its path.
