@@ -5,8 +5,8 @@
  * - A grant needs a reply in the znode's own session that shows the znode (CURATOR-604, 620, 653, 696).
  * - A held znode is watched, or its watch is requested, so a deletion by another client ends the ownership. A child
  *   watch on its parent will do, until that fires. A new znode may also go without for a moment (`deferred-watch.ts`).
- * - An abandoned znode grants nothing, even while its deletion is pending (CURATOR-678). Its name is unique, so a late
- *   deletion cannot hit another client's znode.
+ * - An abandoned znode grants nothing, even while its deletion is pending (CURATOR-678). A late deletion
+ *   cannot hit another znode: the name is unique, or the client looks first.
  */
 import {
   type CuratorFramework,
@@ -18,7 +18,7 @@ import {
   type Zxid,
 } from 'zookeeper-client-ts';
 import { bookkeeping } from 'zookeeper-client-ts/internal';
-import { deleteNowOrLater } from './delete-now-or-later.ts';
+import { deleteNowOrLater, isSameZnode } from './delete-now-or-later.ts';
 import { Ownership, OwnershipLostError, type OwnershipLostReason } from './ownership.ts';
 
 export interface OwnedZnodeOptions {
@@ -28,6 +28,8 @@ export interface OwnedZnodeOptions {
   readonly token?: Zxid | undefined;
   /** Receives the znode's data at each read. See {@link OwnedZnode.followData}. */
   readonly onData?: ((data: Buffer) => void) | undefined;
+  /** If there is one, the name has no UUID. It comes again when the parent is made anew. */
+  readonly plainName?: string | undefined;
   /** Deletes the znode. Default: `deleteNowOrLater`. */
   readonly remove?: ((path: string) => Promise<void>) | undefined;
 }
@@ -71,7 +73,7 @@ export class OwnedZnode {
   constructor(
     client: CuratorFramework,
     { path, stat }: Created,
-    { id, token, onData, remove }: OwnedZnodeOptions,
+    { id, token, onData, plainName, remove }: OwnedZnodeOptions,
     cover?: Cover,
   ) {
     this.#client = client;
@@ -81,7 +83,7 @@ export class OwnedZnode {
     this.token = token ?? stat.czxid;
     this.#id = id;
     this.#onData = onData;
-    this.#remove = remove;
+    this.#remove = plainName === undefined ? remove : () => deleteNowOrLater(client, path, isSameZnode(stat));
     this.#cover = cover;
     if (cover !== undefined) cover.onChange = this.#verify;
   }
