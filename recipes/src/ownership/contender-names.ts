@@ -4,7 +4,8 @@
  *
  *     contender = [ "_c_" uuid "-" ] line-name sequence      ; sequence: 10 digits, or "-" and 9 or 10 digits
  *
- * Any other child neither holds nor waits. (Curator sorts such children among its contenders and counts them.)
+ * Any other child neither holds nor waits, unless `rivals.ts` knows it. (Curator sorts such children among its contenders
+ * and counts them.)
  */
 import { ZooKeeperError } from 'zookeeper-client-ts';
 import { compareCounters, shareClasses } from 'zookeeper-client-ts/internal';
@@ -78,20 +79,36 @@ export function lineNameOf(name: string): LineName {
 /** Which side of a read-write lock a contender is on. */
 export const isWriter = (name: string): boolean => lineNameOf(name) === '__WRIT__';
 
-/** Whether a reader may appear with this contender's number. A writer that promises never to downgrade marks its UUID. */
-export const mayDowngrade = (name: string): boolean => isWriter(name) && !hasMarkedUuid(name, '_c_'.length);
+/** Whether the name has a UUID, so that no other znode will ever have it. */
+export const isProtected = (name: string): boolean => name.startsWith('_c_');
 
-/** The recipe behind each prefix, as warnings name it. */
+/**
+ * Whether its UUID is marked. That says of a writer that it never downgrades, of a `lock-` or `latch-` that it is a
+ * participant in an election, and of a lease that it is a semaphore mutex's.
+ */
+export const isMarked = (name: string): boolean => isProtected(name) && hasMarkedUuid(name, '_c_'.length);
+
+/** Whether a reader may appear with this contender's number. */
+export const mayDowngrade = (name: string): boolean => isWriter(name) && !isMarked(name);
+
+/** The recipe behind each prefix, as errors name it. */
 export const kindOf: Readonly<Record<LineName, string>> = {
-  'lock-': 'a LeaderSelector or a mutex',
+  'lock-': 'a mutex, lead or a LeaderSelector',
   'latch-': 'a LeaderLatch',
-  __READ__: 'a read-write lock',
-  __WRIT__: 'a read-write lock',
+  __READ__: 'a read-write lock or lockManager',
+  __WRIT__: 'a read-write lock or lockManager',
   'lease-': 'a semaphore',
 };
 
 /** The data of the znode with which a semaphore mutex excludes other recipes on its path. */
 export const SEMAPHORE_MUTEX = 'semaphore mutex';
+
+/** The data with which Curator's `Revoker` asks a contender to give up. */
+export const REVOCATION = '__REVOKE__';
+
+/** The folders of a semaphore: for the callers that wait for their turn, and for the leases. */
+export const TURNS = 'locks';
+export const LEASES = 'leases';
 
 const pattern = (lineName: string): RegExp =>
   new RegExp(
@@ -107,16 +124,20 @@ const anySequential = /([0-9]{10})$/;
 const lease = pattern('lease-');
 
 /**
- * The recipe's path has children that are not contenders. The recipe ignores them. If they belong to another lock
- * implementation, such as kazoo's, the two do not exclude each other. Reported once per recipe object.
+ * The recipe's path has children that are not its contenders.
+ *
+ * If they are kazoo's, or a semaphore shares its path with another kind of lock, both sides could hold it. An `acquire` then
+ * rejects with this error. An election reports it, and does not lead while they are there.
+ *
+ * Any other children are ignored, and reported once per recipe object.
  */
 export class UnknownContenderError extends ZooKeeperError {
   override readonly name = 'UnknownContenderError';
   override readonly code = 'UNKNOWN_CONTENDER';
   readonly children: readonly string[];
 
-  constructor(path: string, children: readonly string[]) {
-    super(`${path} has children that are not contenders of this recipe: ${children.join(', ')}`, { path });
+  constructor(path: string, children: readonly string[], message?: string) {
+    super(message ?? `${path} has children that are not contenders of this recipe: ${children.join(', ')}`, { path });
     this.children = children;
   }
 }

@@ -664,7 +664,7 @@ describe('Contender', () => {
 
   it('reports strangers on the path once, and waits for none of them', async () => {
     const servers = new FakeServers();
-    servers.createSequential(`${PATH}/0123456789abcdef0123456789abcdef__lock__`, '', toSessionId(99n));
+    servers.createSequential(`${PATH}/create_order`, '', toSessionId(99n));
     const [first] = await line(servers, 1);
     expect(first.waiting.ownership?.isHeld()).toBe(true);
     await first.waiting.ownership?.release();

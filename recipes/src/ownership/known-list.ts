@@ -1,4 +1,4 @@
-import { kindOf, type LineName, type LineUp, lineNameOf } from './contender-names.ts';
+import { type LineName, type LineUp, lineNameOf } from './contender-names.ts';
 
 /** A contender, as far as the order needs it. */
 export interface Named {
@@ -11,8 +11,6 @@ export class KnownList {
   /** In grant order. */
   readonly names: readonly string[];
   readonly strangers: readonly string[];
-  /** The kinds of recipes in the list, as warnings name them. */
-  readonly kinds: string[] = [];
   readonly #places = new Map<string, number>();
   /** For each contender, the index of the nearest earlier one that is not a reader, or -1. */
   readonly #beforeReader: number[] = [];
@@ -28,7 +26,6 @@ export class KnownList {
     for (const name of names) {
       const place = this.#beforeReader.push(nearest) - 1;
       const lineName = lineNameOf(name);
-      if (!this.kinds.includes(kindOf[lineName])) this.kinds.push(kindOf[lineName]);
       this.#places.set(name, place);
       if (lineName !== '__READ__') nearest = place;
     }

@@ -16,7 +16,7 @@ import { ChurnMap, getOrCreate, unlessAborted } from 'zookeeper-client-ts/intern
 import { type Children, listExisting, NO_CHILDREN } from '../requests/listing.ts';
 import { areGone } from '../requests/reader.ts';
 import { CallOrder } from './call-order.ts';
-import { isBefore, kindOf, type LineUp, mayDowngrade } from './contender-names.ts';
+import { isBefore, type LineUp, mayDowngrade } from './contender-names.ts';
 import { KnownList, type Named } from './known-list.ts';
 import { byCzxids, hasLateNumber, needsCzxids } from './line-order.ts';
 import type { Naming } from './naming.ts';
@@ -38,6 +38,11 @@ interface Waiter extends Named {
   /** Present if it hands over. See {@link Line.neighbour}. */
   readonly znode: OwnedZnode | undefined;
   isWaiting: boolean;
+  /**
+   * Its look for rivals. One of ours that comes later finds this waiter, but another library's does not. So the look of an
+   * election is `outdated` once it has waited.
+   */
+  look: 'due' | 'done' | 'outdated';
   /** A predecessor that is known without a list. While it exists, the waiter needs none. */
   follows: string | undefined;
   /** The predecessors that it watches, nearest first. */
@@ -131,6 +136,7 @@ export class Line {
       naming,
       znode,
       isWaiting: true,
+      look: 'due',
       follows: undefined,
       watched: [],
       isNearFront: false,
@@ -138,8 +144,7 @@ export class Line {
     const last = this.#waiting.at(-1);
     // Late numbers may show no order.
     const isBehind = last !== undefined && isBefore(last.name, name) && !hasLateNumber(last.name);
-    // A waiter of another kind must read a list, which triggers the warning about mixed recipes.
-    if (isBehind && kindOf[last.lineName] === kindOf[lineName]) {
+    if (isBehind) {
       const isPassed = lineName === '__READ__' && last.lineName === '__READ__';
       waiter.follows = isPassed ? (last.follows ?? last.watched[0]) : last.name;
     }
@@ -209,6 +214,7 @@ export class Line {
   }
 
   async #predecessorsOf(waiter: Waiter, signal: AbortSignal): Promise<readonly string[] | undefined> {
+    if (waiter.follows !== undefined && waiter.naming.isElection) waiter.look = 'outdated';
     if (waiter.follows !== undefined) return [waiter.follows];
     while (waiter.isNearFront) await this.#checkUnwatched(waiter, signal);
     let list = this.#list;
@@ -216,9 +222,17 @@ export class Line {
     if (!list?.has(waiter.name) && this.#listing !== undefined) list = await unlessAborted(this.#listing, signal);
     if (!list?.has(waiter.name)) list = await unlessAborted(this.#listing ?? this.list(), signal);
     if (!list.has(waiter.name)) return undefined;
-    waiter.naming.warnings.checkList(list);
+    const checking = waiter.look === 'due' ? waiter.naming.checkStrangers(list.strangers, signal) : undefined;
+    if (checking !== undefined) await checking;
+    if (waiter.look === 'due') waiter.look = 'done';
+    // The list may have ended meanwhile.
+    if (checking !== undefined) return await this.#predecessorsOf(waiter, signal);
     waiter.watched = list.predecessorsOf(waiter, WATCHED_MAX);
-    return waiter.watched;
+    if (waiter.watched.length > 0 && waiter.naming.isElection) waiter.look = 'outdated';
+    if (waiter.watched.length > 0 || waiter.look === 'done') return waiter.watched;
+    waiter.look = 'due';
+    this.#forget();
+    return await this.#predecessorsOf(waiter, signal);
   }
 
   /** Checks whether a waiter's unwatched predecessors still exist: by name or by a new list, whichever is shorter. */

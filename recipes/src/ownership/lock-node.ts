@@ -158,7 +158,7 @@ export class LockNode {
     this.#listenTo(neighbour);
     // While our znode is new, nobody needs the server. It wakes us when it no longer is.
     if (neighbour !== undefined && this.#handsOver && znode.isConfirmed && !znode.isWatched) return true;
-    this.#predecessors ??= new PredecessorWatch(this.#client, this.path, this.naming.warnings, (gone) => {
+    this.#predecessors ??= new PredecessorWatch(this.#client, this.path, this.naming, (gone) => {
       if (gone !== undefined) this.#place?.noteGone(gone);
       this.#wake();
     });

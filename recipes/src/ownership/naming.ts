@@ -2,14 +2,25 @@
 import { type CreatedZnode, CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import { bookkeeping, PROTECTED_ID, randomUuid } from 'zookeeper-client-ts/internal';
 import { toMarkedUuid } from '../children/marked-uuid.ts';
-import { type LineName, type LineUp, lineUp } from './contender-names.ts';
-import { ContenderWarnings } from './contender-warnings.ts';
+import { reportUnknownChildren } from '../children/unknown-children.ts';
+import {
+  LEASES,
+  type LineName,
+  type LineUp,
+  lineUp,
+  SEMAPHORE_MUTEX,
+  TURNS,
+  UnknownContenderError,
+} from './contender-names.ts';
 import { joinUnderPlainName, type PlainNameOption } from './plain-contender.ts';
+import { mayBeRival, refuseRivalsOfLine } from './rivals.ts';
 
 export interface NamingOptions extends PlainNameOption {
   readonly lineName: LineName;
   /** A writer's promise. It saves the next writer a round trip. */
   readonly neverDowngrades?: boolean | undefined;
+  /** Its name is marked, so that no revocation overwrites its id. It may wait for days, so it looks for rivals again before it leads. */
+  readonly isElection?: boolean | undefined;
   /** Content of its znode; the client's default data if left out. */
   readonly data?: Uint8Array | string | undefined;
   /** Receives errors that do not stop the contender. */
@@ -20,7 +31,13 @@ export interface Naming {
   readonly lineName: LineName;
   /** Equal for all namings that count the same children of the same path. */
   readonly key: string;
-  readonly warnings: ContenderWarnings;
+  readonly hasPlainName: boolean;
+  readonly isElection: boolean;
+  /**
+   * Reports the children that are no contenders. Returns a promise only if some need a closer look.
+   * @throws UnknownContenderError for a rival
+   */
+  checkStrangers(strangers: readonly string[], signal: AbortSignal): Promise<void> | undefined;
   /** A new id for a protected name. */
   newId(): string;
   /** Creates the contender's znode. If it rejects, no znode stays behind. */
@@ -29,9 +46,18 @@ export interface Naming {
 }
 
 export function namingOf(client: CuratorFramework, path: string, options: NamingOptions): Naming {
-  const { lineName, plainName, data, report } = options;
-  const warnings = new ContenderWarnings(client, path, options);
-  const newId = () => (options.neverDowngrades ? toMarkedUuid(randomUuid(client.random)) : randomUuid(client.random));
+  const { lineName, plainName, data, report, isElection = false } = options;
+  const checkStrangers: Naming['checkStrangers'] = (strangers, signal) => {
+    const reportOthers = (): undefined => {
+      const others = strangers.filter((name) => name !== TURNS && name !== LEASES);
+      reportUnknownChildren(report, UnknownContenderError, path, others);
+    };
+    if (!strangers.some(mayBeRival)) return reportOthers();
+    const hasLease = data === SEMAPHORE_MUTEX;
+    return refuseRivalsOfLine({ client, path, signal }, strangers, { hasLease }).then(reportOthers);
+  };
+  const isMarked = options.neverDowngrades || isElection;
+  const newId = () => (isMarked ? toMarkedUuid(randomUuid(client.random)) : randomUuid(client.random));
   if (plainName === undefined) {
     const mode = CreateMode.EPHEMERAL_SEQUENTIAL;
     const create = (signal: AbortSignal) =>
@@ -45,13 +71,24 @@ export function namingOf(client: CuratorFramework, path: string, options: Naming
         signal,
         [PROTECTED_ID]: newId(),
       });
-    return { lineName, key: path, warnings, newId, create, lineUp: lineUpByCurator };
+    return {
+      lineName,
+      key: path,
+      hasPlainName: false,
+      isElection,
+      checkStrangers,
+      newId,
+      create,
+      lineUp: lineUpByCurator,
+    };
   }
   return {
     lineName,
     // No path has two slashes in a row.
     key: `${path}//`,
-    warnings,
+    hasPlainName: true,
+    isElection,
+    checkStrangers,
     newId,
     create: (signal) => joinUnderPlainName(client, { path, plainName, data, signal, report }),
     lineUp: (children) => lineUp(children, lineName, plainName),

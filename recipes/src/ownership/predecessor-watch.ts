@@ -6,14 +6,14 @@ import { type CuratorFramework, EventType, hasCode, joinPath, nameOf } from 'zoo
 import { NO_SESSION, toHex } from 'zookeeper-client-ts/internal';
 import { type FirstInLine, shorten, toContender } from '../call/acquire-timeout.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
-import { SEMAPHORE_MUTEX } from './contender-names.ts';
-import type { ContenderWarnings } from './contender-warnings.ts';
+import { isProtected, lineNameOf, SEMAPHORE_MUTEX } from './contender-names.ts';
+import type { Naming } from './naming.ts';
 import { type Wait, WaitNotice } from './wait-notice.ts';
 
 export class PredecessorWatch {
   readonly #client: CuratorFramework;
   readonly #path: string;
-  readonly #warnings: ContenderWarnings;
+  readonly #hasPlainName: boolean;
   readonly #onChange: (gone: string | undefined) => void;
   readonly #watches: OneShotWatches;
   readonly #notice: WaitNotice;
@@ -24,12 +24,12 @@ export class PredecessorWatch {
   constructor(
     client: CuratorFramework,
     path: string,
-    warnings: ContenderWarnings,
+    { hasPlainName }: Pick<Naming, 'hasPlainName'>,
     onChange: (gone: string | undefined) => void,
   ) {
     this.#client = client;
     this.#path = path;
-    this.#warnings = warnings;
+    this.#hasPlainName = hasPlainName;
     this.#onChange = onChange;
     this.#notice = new WaitNotice(client, path);
     this.#watches = new OneShotWatches(client, ({ type, path }) => {
@@ -59,7 +59,6 @@ export class PredecessorWatch {
         this.#client.getData(path, { watcher, signal, decompressed: false }),
       );
       this.#descriptions.set(name, () => this.#describe(toContender(path, data, stat)));
-      this.#warnings.checkAhead(name, data);
     } catch (error) {
       if (!hasCode(error, 'NO_NODE')) throw error;
       this.#onChange(name);
@@ -75,6 +74,10 @@ export class PredecessorWatch {
       };
     // Java's mutex can be entered again, so a ported program may wait for itself.
     if (sessionId === this.#client.sessionId) return { what: 'behind another call of this client', hasNoHint: true };
-    return { what: `behind ${isNameless ? `the session ${toHex(sessionId)}` : shorten(data)}` };
+    const what = `behind ${isNameless ? `the session ${toHex(sessionId)}` : shorten(data)}`;
+    const name = nameOf(znode);
+    if (this.#hasPlainName || isProtected(name)) return { what };
+    const remedy = `give your mutex or election { plainName: '${lineNameOf(name)}' }`;
+    return { what: `${what}, at ${name}. If its library sorts by whole names, it may wait for us too: ${remedy}` };
   }
 }
