@@ -3,12 +3,14 @@
  * for room instead of a turn. `semaphore.ts` has the layout and the rules.
  */
 import { CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
-import { bookkeeping, onAbort, unlessAborted } from 'zookeeper-client-ts/internal';
+import { bookkeeping, onAbort, PROTECTED_ID, randomUuid, unlessAborted } from 'zookeeper-client-ts/internal';
+import { toMarkedUuid } from '../children/marked-uuid.ts';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { Contender } from '../ownership/contender.ts';
-import { lineUp, UnknownContenderError } from '../ownership/contender-names.ts';
+import { LEASES, lineUp, TURNS, UnknownContenderError } from '../ownership/contender-names.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
 import type { Ownership } from '../ownership/ownership.ts';
+import { refuseRivalsOfLeases } from '../ownership/rivals.ts';
 import { WaitNotice } from '../ownership/wait-notice.ts';
 import { childrenOf } from '../requests/listing.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
@@ -71,7 +73,7 @@ export class LeaseTaker implements LeaseWaiter {
     const takesTurn = parts.limit.getCount() <= 1 || request.mayWait || request.quantity > 1;
     this.wanted = takesTurn ? request.quantity : 0;
     this.#leasesPath = joinPath(path, LEASES);
-    this.#turnsPath = joinPath(path, 'locks');
+    this.#turnsPath = joinPath(path, TURNS);
     this.#contender = new Contender(client, this.#turnsPath, { lineName: 'lock-', id: '', report });
     this.#loop = new RecipeLoop(client, path);
     this.#watches = new OneShotWatches(client, this.#loop.wake);
@@ -235,22 +237,28 @@ export class LeaseTaker implements LeaseWaiter {
    * behind the creates, because each extra round trip delays all waiters while leases are free.
    */
   async #makeLeases(): Promise<boolean> {
-    const { client, data } = this.#parts;
+    const { client, path, data, exclusion } = this.#parts;
     const { quantity, signal } = this.#request;
     const mode = CreateMode.EPHEMERAL_SEQUENTIAL;
     const options = { mode, data, containers: true, protect: true, storingStat: true, signal } as const;
+    const mark = () => exclusion && { [PROTECTED_ID]: toMarkedUuid(randomUuid(client.random)) };
+    const list = async (): Promise<readonly string[]> => {
+      const listing = childrenOf(client, this.#leasesPath, { signal });
+      // A semaphore mutex looks for rivals when it joins the line.
+      return (await Promise.all([listing, exclusion ? undefined : refuseRivalsOfLeases({ client, path, signal })]))[0];
+    };
     for (;;) {
       const making = Array.from({ length: quantity - this.#leases.length }, async () => {
-        const made = await bookkeeping(client).create(joinPath(this.#leasesPath, LEASE), options);
+        const made = await bookkeeping(client).create(joinPath(this.#leasesPath, LEASE), { ...options, ...mark() });
         this.#leases.push(new OwnedZnode(client, made, { id: '' }));
       });
-      const listing = childrenOf(client, this.#leasesPath, { signal });
+      const listing = list();
       // Each lease that is made must be recorded before a failure ends the call.
       await Promise.allSettled([listing, ...making]);
       await Promise.all(making);
       this.#note(await listing);
       // If a create was retried or needed parents, the list is older than the leases.
-      if (!this.#areListed) this.#note(await childrenOf(client, this.#leasesPath, { signal }));
+      if (!this.#areListed) this.#note(await list());
       if (this.#areListed) return this.#room >= 0;
       await this.#giveBack();
     }
@@ -308,5 +316,5 @@ export class LeaseTaker implements LeaseWaiter {
   }
 }
 
-export const LEASES = 'leases';
+export { LEASES };
 export const LEASE = 'lease-';

@@ -24,7 +24,7 @@ const OPTIONS = withHabits(
  * It has no `close()`: release each handle. A holder that has lost the lock can't re-enter it. A release that you
  * don't await shares its disk sync with your next acquire.
  *
- * Mutexes, read-write locks and elections on one path exclude each other, and a warning names the kinds. The holder of
+ * Mutexes, read-write locks and elections on one path exclude each other. The holder of
  * a mutex or a write lock can re-enter the other kind of lock on that path.
  *
  * ```ts

@@ -222,16 +222,6 @@ describe('InterProcessReadWriteLock', () => {
     },
   );
 
-  it('warns of a mutex at the same path, and names both kinds', async () => {
-    const warned = new Promise<Error>((resolve) => process.once('warning', resolve));
-    const { framework } = new FakeServers().newClient().start();
-    await new InterProcessMutex(framework, '/locks/warned').acquire();
-    await new InterProcessReadWriteLock(framework, '/locks/warned').readLock.tryAcquire();
-    expect((await warned).message).toContain(
-      '/locks/warned is used by a LeaderSelector or a mutex, and a read-write lock',
-    );
-  });
-
   it('a mutex behind a writer goes on waiting when that becomes a reader', async () => {
     const servers = new FakeServers();
     const { lock } = newLock(servers);

@@ -73,11 +73,12 @@ describe('InterProcessSemaphoreMutex', () => {
     });
   });
 
-  it('a larger semaphore at the path of a mutex is something else', async () => {
+  it('a larger semaphore at the path of a mutex is refused', async () => {
     const servers = new FakeServers();
     const held = await new InterProcessMutex(newClient(servers), PATH).acquire();
-    const lease = await new InterProcessSemaphoreV2(newClient(servers), PATH, 2).acquire();
-    expect([held.isHeld(), lease.isHeld()]).toEqual([true, true]);
+    const acquiring = new InterProcessSemaphoreV2(newClient(servers), PATH, 2).acquire();
+    await expect(acquiring).rejects.toThrow('is also used by a mutex');
+    expect(held.isHeld()).toBe(true);
   });
 
   it('who holds one of them in a using enters the other', async () => {
