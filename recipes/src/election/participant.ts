@@ -1,7 +1,7 @@
 /** The participants of an election, with the ids from their znodes (Curator's `Participant`). */
 import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
-import type { LineName } from '../ownership/contender-names.ts';
+import { type LineName, REVOCATION } from '../ownership/contender-names.ts';
 import { readLine } from '../ownership/line-order.ts';
 
 export interface Participant {
@@ -65,7 +65,9 @@ export async function leaderOf(client: CuratorFramework, election: Election): Pr
 
 async function idOf(client: CuratorFramework, { path, signal }: Election, name: string): Promise<string | undefined> {
   try {
-    return (await client.getData(joinPath(path, name), { ...(signal && { signal }) })).data.toString('utf8');
+    const id = (await client.getData(joinPath(path, name), { ...(signal && { signal }) })).data.toString('utf8');
+    // Curator's `Revoker` overwrites any id.
+    return id === REVOCATION ? '' : id;
   } catch (error) {
     if (hasCode(error, 'NO_NODE')) return undefined;
     throw error;

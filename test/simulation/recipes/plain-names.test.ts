@@ -1,7 +1,7 @@
 /** Locks and elections on a path that an older program uses, which sorts its contenders by name. */
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { RetryNTimes } from 'zookeeper-client-ts';
-import { InterProcessMutex, LeaderLatch, LeaderSelector } from 'zookeeper-recipes-ts';
+import { attemptRevoke, InterProcessMutex, LeaderLatch, LeaderSelector } from 'zookeeper-recipes-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
@@ -69,16 +69,54 @@ it.each([0, 8])(
   },
 );
 
-it('without the option, one warning names the contender of the older program', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  onTestFinished(() => warn.mockRestore());
+it('without the option, the notice of a long wait names the contender of the older program', async () => {
+  const lines: string[] = [];
+  const log = (line) => void lines.push(line);
+  const run = await connected({ logger: { debug() {}, info: log, warn: log, error: log } });
+  await joinOld(run, '/lock/lock-');
+  await run.perform(() => void new InterProcessMutex(run.client, '/lock').acquire());
+  await run.runFor(30_000);
+  expect(lines).toContainEqual(expect.stringMatching(/at lock-0000000000\. .* plainName: 'lock-'/));
+});
+
+/** Makes the path anew, as after a sweep, and takes the lock under the same name. */
+async function takeSameName(run: ClientWorld, path: string) {
+  await run.performElsewhere(() => run.other.delete('/lock', { children: true }));
+  expect(await joinOld(run, '/lock/lock-')).toBe(path);
+}
+
+it("a late release leaves another's znode of the same name", async () => {
   const run = await connected();
-  for (let round = 0; round < 2; round++) {
-    await joinOld(run, '/shared-with-old/lock-');
-    await run.perform(() => void new InterProcessMutex(run.client, '/shared-with-old').acquire());
-    await run.runFor(100);
+  const held = await run.perform(() => new InterProcessMutex(run.client, '/lock', { plainName: 'lock-' }).acquire());
+  await takeSameName(run, held.path);
+  await run.perform(() => held.release());
+  expect(run.textAt(held.path)).toBe('old');
+});
+
+it.each([1, 2])("a release whose reply %i is lost deletes our znode, and never another's", async (reply) => {
+  for (const isTaken of [false, true]) {
+    const faults: MessageFault[] = [];
+    const run = await connected({ faults });
+    const held = await run.perform(() => new InterProcessMutex(run.client, '/lock', { plainName: 'lock-' }).acquire());
+    await run.runFor(50);
+    faults.push({ direction: 'reply', message: run.wire.messages.reply + reply, kind: 'cut before' });
+    await run.perform(() => held.release());
+    run.world.network.partition(['c1'], ['s1']);
+    if (isTaken) await takeSameName(run, held.path);
+    run.world.network.heal();
+    await run.runFor(20_000);
+    expect([run.wire.struck.length, run.textAt(held.path)]).toEqual([1, isTaken ? 'old' : undefined]);
   }
-  expect(warn.mock.calls.map(String)).toEqual([expect.stringMatching(/for lock-0000000000, .* plainName: 'lock-'/)]);
+});
+
+it('a mutex with a revoke listener can be revoked', async () => {
+  const run = await connected();
+  const mutex = new InterProcessMutex(run.client, '/lock', { plainName: 'lock-' });
+  mutex.on('revoke', (held) => held.release());
+  const held = await run.perform(() => mutex.acquire());
+  await run.performElsewhere(() => attemptRevoke(run.other, held.path));
+  await run.runFor(100);
+  expect(run.childrenAt('/lock')).toEqual([]);
 });
 
 it.each([true, 'a/b', '\0'])('refuses the plain name %j', async (plainName) => {
