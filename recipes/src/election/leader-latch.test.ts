@@ -367,7 +367,7 @@ describe('LeaderLatch', () => {
     });
     await latch.start().leadership();
     await settle();
-    expect(events).toEqual(['leader', 'error TypeError']);
+    expect(events).toEqual(['leader', 'notLeader RELEASED', 'error TypeError']);
   });
 
   // Guards against CURATOR-18: a latch that is closed during its create leaves a znode that becomes the leader.
@@ -491,15 +491,16 @@ describe('LeaderLatch', () => {
     expect(events).toEqual(['error NoAuthError', 'leader']);
   });
 
-  it('a listener that throws disturbs neither the other listeners nor the latch', async () => {
+  it('calls the other listeners after one has thrown, and then steps down', async () => {
     const { latch, events } = latchOf(new FakeServers().newClient().start());
     latch.on('leader', () => {
       throw new TypeError('a bug');
     });
     latch.on('leader', () => events.push('leader too'));
-    await latch.start().leadership();
-    expect(events).toEqual(['leader', 'error TypeError', 'leader too']);
-    expect(latch.hasLeadership).toBe(true);
+    latch.start();
+    await settle();
+    expect(events).toEqual(['leader', 'error TypeError', 'leader too', 'notLeader RELEASED']);
+    expect(latch.hasLeadership).toBe(false);
   });
 
   it('does not lead any more, from its first question on, when the process was frozen beyond the lease', async () => {

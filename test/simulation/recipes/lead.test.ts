@@ -60,6 +60,7 @@ describe('lead', () => {
       'a LeaderSelector',
       (client, takeLeadership) => new LeaderSelector(client, PATH, { takeLeadership }).autoRequeue().start(),
     ],
+    ['a lone latch', (client, work) => new LeaderLatch(client, PATH).start().on('leader', work)],
   ])('%s pauses longer after each throw, and begins anew after a leadership of a minute', async (_, start) => {
     const { run, clock, sleep } = await setUp();
     const pauses: number[] = [];
@@ -149,14 +150,12 @@ describe('lead', () => {
     expect(run.childrenAt(PATH)).toHaveLength(1);
   });
 
-  it('ends the wait of work that awaits its own close, and names the mistake', async () => {
-    const { run, sleep, lines } = await setUp();
-    const leader = lead(run.client, PATH, () => sleep(10).then(() => leader.close()));
-    await run.runFor(3_900);
+  it('ends the wait of a close whose work lasts, and names the mistake', async () => {
+    const { run, join, sleep, seconds, lines } = await setUp();
+    const leader = await join(run.client, () => sleep(10_000));
+    expect(await seconds(() => leader.close())).toBe(4);
     expect(run.childrenAt(PATH)).toHaveLength(1);
-    await run.runFor(300);
-    expect(run.childrenAt(PATH)).toEqual([]);
-    expect(lines).toContainEqual(expect.stringContaining('must not await close()'));
+    expect(lines).toContainEqual(expect.stringContaining('close() waits no longer for the work'));
   });
 
   it.each([
