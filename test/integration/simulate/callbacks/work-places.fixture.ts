@@ -211,6 +211,7 @@ export const WORK_PLACES: Place[] = [
     covers: ['LeaderLatch.on(leader)'],
     names: ['LeaderLatch', PATH, 'event leader'],
     told: { hangs: /latch at \/shop waits no longer for its leader listener/, kills: BY_MANAGER },
+    steady: { ...leader.steady, throws: 'somebody must lead, so the pause of each instance grows only to 30 s' },
     start(client, code, { behaviour }) {
       const latch = new LeaderLatch(client, PATH).start();
       latch.on('leader', code);
