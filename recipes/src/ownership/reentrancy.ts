@@ -2,7 +2,8 @@
  * Who is calling? Java asks the thread, and this file asks the async context. Code inside a lock's `using`, and
  * everything that it calls, may be the holder. Code inside a recipe's callback must not wait for that callback to end.
  */
-import { AsyncScopes, lockScopes, outsideLocks } from 'zookeeper-client-ts/internal';
+import type { CuratorFramework } from 'zookeeper-client-ts';
+import { AsyncScopes, lockScopes, outsideLocks, workloadOf } from 'zookeeper-client-ts/internal';
 import type { Ownership } from './ownership.ts';
 
 /** A lock and its handle. */
@@ -26,14 +27,28 @@ export function runHolding<T>(grants: readonly ScopeGrant[], work: () => T | Pro
 export const heldInScope = (isWanted: (lock: object) => boolean): Ownership | undefined =>
   grantScopes.find(({ lock }) => isWanted(lock))?.held;
 
-/** Runs a program's callback for a recipe. It holds no lock, and {@link isCalledFrom} recognizes it. */
-export const runCallback = <T>(recipe: object, callback: () => T | Promise<T>): Promise<T> =>
-  outsideLocks(() => callbackScopes.run(recipe, callback));
+/** Whose callback runs. */
+interface Callee {
+  readonly client: CuratorFramework;
+  readonly recipe: object;
+  /** For the log of a drain. */
+  readonly describe: () => string;
+}
 
-/** {@link runCallback} for calls that follow each other. What one of them has started counts as part of the later ones. */
-export function recurringCallback(recipe: object): (callback: () => Promise<void>) => Promise<void> {
+/** Runs a program's callback for a recipe. It holds no lock, a drain waits for it, and {@link isCalledFrom} recognizes it. */
+export const runCallback = <T>({ client, recipe, describe }: Callee, callback: () => T | Promise<T>): Promise<T> =>
+  outsideLocks(() =>
+    workloadOf(client).call({ kind: 'callback', describe }, () => callbackScopes.run(recipe, callback)),
+  );
+
+/** {@link runCallback} for ticks. What one of them has started counts as part of the later ones. */
+export function recurringCallback({
+  client,
+  recipe,
+  describe,
+}: Callee): (callback: () => Promise<void>) => Promise<void> {
   const run = callbackScopes.recurring(recipe);
-  return (callback) => outsideLocks(() => run(callback));
+  return (callback) => outsideLocks(() => workloadOf(client).call({ kind: 'job', describe }, () => run(callback)));
 }
 
 /** Whether a call comes from a callback of this recipe: then it must not wait for that callback to end. */

@@ -91,6 +91,7 @@ export class Instance extends Listenable<ShardsEvents> {
     this.#notice = new WaitNotice(client, path);
     const report = (error: unknown): void => this.#events.report(error);
     const { signal } = this.#leaving;
+    const callee = { client, recipe: this, describe: () => this.#log.describeRunning() };
     this.#scope = {
       client,
       path,
@@ -98,7 +99,7 @@ export class Instance extends Listenable<ShardsEvents> {
       report,
       admission: new Admission(client, path, signal, report),
       log: this.#log,
-      work: (key, ownership) => runCallback(this, () => runWork(() => work(key, ownership), ownership)),
+      work: (key, ownership) => runCallback(callee, () => runWork(() => work(key, ownership), ownership)),
       isWanted: (key) => this.#phase === 'taking' && this.#assigned.has(key) && client.lifecycle !== 'STOPPED',
       isClaimedByAnother: (key) => {
         const owner = this.#present?.assignment.owners.get(fingerprintOf(key));
@@ -182,7 +183,7 @@ export class Instance extends Listenable<ShardsEvents> {
       this.#checkedCount = Number.POSITIVE_INFINITY;
   }
 
-  /** The work runs until its signal fires, so that fires as soon as the drain waits for it, also with a deadline. */
+  /** The work runs until its signal fires, so that fires as soon as the drain waits for it. */
   #joinDrain(): () => void {
     const workload = workloadOf(this.#client);
     const endWork = workload.add({
