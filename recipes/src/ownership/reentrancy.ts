@@ -3,7 +3,7 @@
  * everything that it calls, may be the holder. Code inside a recipe's callback must not wait for that callback to end.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { AsyncScopes, lockScopes, outsideLocks, workloadOf } from 'zookeeper-client-ts/internal';
+import { AsyncScopes, lockScopes, outsideLocks, type Work, workloadOf } from 'zookeeper-client-ts/internal';
 import type { Ownership } from './ownership.ts';
 
 /** A lock and its handle. */
@@ -27,28 +27,20 @@ export function runHolding<T>(grants: readonly ScopeGrant[], work: () => T | Pro
 export const heldInScope = (isWanted: (lock: object) => boolean): Ownership | undefined =>
   grantScopes.find(({ lock }) => isWanted(lock))?.held;
 
-/** Whose callback runs. */
-interface Callee {
+/** Whose callback runs, and how a drain treats it. */
+export interface Callee extends Work {
   readonly client: CuratorFramework;
   readonly recipe: object;
-  /** For the log of a drain. */
-  readonly describe: () => string;
 }
 
 /** Runs a program's callback for a recipe. It holds no lock, a drain waits for it, and {@link isCalledFrom} recognizes it. */
-export const runCallback = <T>({ client, recipe, describe }: Callee, callback: () => T | Promise<T>): Promise<T> =>
-  outsideLocks(() =>
-    workloadOf(client).call({ kind: 'callback', describe }, () => callbackScopes.run(recipe, callback)),
-  );
+export const runCallback = <T>(callee: Callee, callback: () => T | Promise<T>): Promise<T> =>
+  outsideLocks(() => workloadOf(callee.client).call(callee, () => callbackScopes.run(callee.recipe, callback)));
 
-/** {@link runCallback} for ticks. What one of them has started counts as part of the later ones. */
-export function recurringCallback({
-  client,
-  recipe,
-  describe,
-}: Callee): (callback: () => Promise<void>) => Promise<void> {
-  const run = callbackScopes.recurring(recipe);
-  return (callback) => outsideLocks(() => workloadOf(client).call({ kind: 'job', describe }, () => run(callback)));
+/** {@link runCallback} for calls that follow each other. What one of them has started counts as part of the later ones. */
+export function recurringCallback(callee: Callee): (callback: () => Promise<void>) => Promise<void> {
+  const run = callbackScopes.recurring(callee.recipe);
+  return (callback) => outsideLocks(() => workloadOf(callee.client).call(callee, () => run(callback)));
 }
 
 /** Whether a call comes from a callback of this recipe: then it must not wait for that callback to end. */

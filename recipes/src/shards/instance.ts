@@ -23,7 +23,7 @@ import { runWork } from '../call/run-work.ts';
 import { RecipeEvents } from '../lifecycle/error-events.ts';
 import type { RecipeState } from '../lifecycle/recipe-state.ts';
 import type { Ownership } from '../ownership/ownership.ts';
-import { isCalledFrom, runCallback } from '../ownership/reentrancy.ts';
+import { type Callee, isCalledFrom, runCallback } from '../ownership/reentrancy.ts';
 import { WaitNotice } from '../ownership/wait-notice.ts';
 import { Waiters } from '../waiting/waiters.ts';
 import { Admission } from './admission.ts';
@@ -91,7 +91,7 @@ export class Instance extends Listenable<ShardsEvents> {
     this.#notice = new WaitNotice(client, path);
     const report = (error: unknown): void => this.#events.report(error);
     const { signal } = this.#leaving;
-    const callee = { client, recipe: this, describe: () => this.#log.describeRunning() };
+    const callee: Callee = { kind: 'callback', client, recipe: this, describe: () => this.#log.describeRunning() };
     this.#scope = {
       client,
       path,

@@ -41,7 +41,8 @@ async function service(options = {}) {
   return { ...staged, cutOff, closeAfter };
 }
 
-const instance = () => makeServiceInstance({ name: 'a', id: 'a', address: 'a', port: 1, serviceType: 'STATIC' });
+const instance = () =>
+  makeServiceInstance({ name: 'a', id: 'a', registrationTimeUTC: 0, address: 'a', port: 1, serviceType: 'STATIC' });
 
 describe.each([
   ['create', (client) => client.create('/a/b', { parents: true })],

@@ -2,8 +2,7 @@
 import { connected } from '../../support/recipes/clients.fixture.ts';
 
 export const forever = () => new Promise<never>(() => undefined);
-export const aborted = (signal: AbortSignal) =>
-  new Promise((resolve) => (signal.aborted ? resolve(undefined) : signal.addEventListener('abort', resolve)));
+export const aborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEventListener('abort', resolve));
 
 export async function stage(options = {}) {
   const warnings: string[] = [];
