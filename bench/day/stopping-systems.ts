@@ -41,7 +41,7 @@ export const stoppingSystem = (name: SystemName, crashFolder?: string): Stopping
 const onZooKeeper = (options: FrameworkOptions): StoppingSystem => ({
   async serve(hosts, { lead, work }) {
     const client = await connect(hosts, options);
-    closeOnSignals(client, { timeoutMs: 8_000 });
+    closeOnSignals(client);
     for (const [name, ms] of Object.entries(QUEUES)) {
       new JobQueue(client, `/jobs/${name}`).work(({ id, signal }) => work(id, ms, signal), {
         concurrency: CONCURRENCY,

@@ -25,7 +25,7 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
     this.#calls = calls;
     this.#path = path;
     this.parts = parts;
-    // A drain goes by whether the signals of the parts were taken, so only the program may cause that.
+    // Signals are costly, and most holders read none.
     let signal: AbortSignal | undefined;
     const get = () => (signal ??= this.#followParts());
     Object.defineProperty(this, 'signal', { get, enumerable: true, configurable: true });

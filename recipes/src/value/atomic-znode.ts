@@ -97,7 +97,7 @@ type Trial<T, Missing> =
 /**
  * A change with `succeeded: true` was applied exactly once; one with `succeeded: false` was not applied. If the outcome
  * is unknown, the call rejects with `ConnectionLossError`, and the change was applied at most once. Calls of one client
- * take turns, even through different objects. There is nothing to close: await your calls before you close the client.
+ * take turns, even through different objects. There is nothing to close.
  *
  * After three conflicts, a change waits for a turn in which other clients stand back. So does a loop around
  * `compareAndSet`, but only during its calls. Curator's clients don't stand back.

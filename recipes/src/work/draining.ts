@@ -9,8 +9,8 @@ export function waitInDrain(client: CuratorFramework, work: Work, ended: Promise
 }
 
 /**
- * Whether a handler threw only because the drain asked one of its locks to stop or refused it one, or because its consumer's signal fired.
- * That is no failure of its job.
+ * Whether a handler threw only because the drain asked one of its locks to stop or refused it one, or because its
+ * consumer's signal fired. That is no failure of its job.
  */
 export function isStopped(
   client: CuratorFramework | undefined,

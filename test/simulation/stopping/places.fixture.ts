@@ -61,14 +61,20 @@ const settle = (message: QueueMessage<string>, work: Work) =>
     .catch(() => message.held?.release());
 let instances = 0;
 
+function inBackground<Queue>(queue: Queue, consume: (queue: Queue) => unknown): Queue {
+  Promise.resolve(consume(queue)).catch(() => undefined);
+  return queue;
+}
+
 export const PLACES: Record<string, Place> = {
   'a job': { ...job, start: (client, work) => jobsOf(client).work(work, JOB) },
   'a job of a loop': {
     ...job,
     isLoop: true,
-    async start(client, work) {
-      for await (const held of jobsOf(client).consume(JOB)) await work(held).then(held.complete).catch(held.fail);
-    },
+    start: (client, work) =>
+      inBackground(jobsOf(client), async (jobs) => {
+        for await (const held of jobs.consume(JOB)) await work(held).then(held.complete).catch(held.fail);
+      }),
   },
   'a message': {
     ...message,
@@ -77,17 +83,20 @@ export const PLACES: Record<string, Place> = {
   'a message of a loop': {
     ...message,
     isLoop: true,
-    async start(client, work) {
-      for await (const held of queueOf(client).consume(MESSAGE)) await settle(held, work);
-    },
+    start: (client, work) =>
+      inBackground(queueOf(client), async (queue) => {
+        for await (const held of queue.consume(MESSAGE)) await settle(held, work);
+      }),
   },
   'a message of a stream': {
     ...message,
     isLoop: true,
     start: (client, work) =>
-      messages$(queueOf(client), MESSAGE)
-        .pipe(mergeMap((held) => settle(held, work)))
-        .subscribe(),
+      inBackground(queueOf(client), (queue) =>
+        messages$(queue, MESSAGE)
+          .pipe(mergeMap((held) => settle(held, work)))
+          .subscribe(),
+      ),
   },
   'a tick': {
     kind: 'job',

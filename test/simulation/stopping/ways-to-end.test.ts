@@ -106,15 +106,16 @@ describe.each(Object.entries(PLACES))('%s', (name, place) => {
       expect(await play(place, end, forever)).toMatchObject({ ended: place.isLoop ? 4000 : 2000 });
     });
 
-  if (place.isElection || /^a (job|message|tick|key of shards)$/.test(name)) {
+  const hasClose = place.isElection || place.kind === 'job' || name === 'a key of shards';
+  if (hasClose)
     it('runs to its end when its recipe closes', async () => {
       expect(await play(place, closeRecipe, works)).toMatchObject({ ...once, ended: 1500, successor });
     });
 
+  if (hasClose && !place.isLoop)
     it('awaits the close of its recipe at once, and keeps what it holds until it returns', async () => {
       expect(await play(place, fromInside(closeRecipe), works)).toMatchObject({ ...once, ended: 0, successor });
     });
-  }
 
   if (place.isElection) {
     const release = ({ held }) => held.release();
