@@ -40,6 +40,10 @@ export interface DrainHost {
 export class Drain {
   /** The resource that closes before the client. */
   alsoWaitsFor: string | undefined;
+  /** A stop signal has begun it. It has more time than a `close`, and interrupts no lock's callback early. */
+  isShutdown = false;
+  /** Whether it has refused a lock. Running work may have awaited that call in a way that no async context shows. */
+  hasRefused = false;
   readonly #host: DrainHost;
   readonly #stop: Stop;
   readonly #since: number;
@@ -98,7 +102,7 @@ export class Drain {
   needsCaller(isLate: boolean): boolean {
     const { running } = this.#host;
     const { origin } = running;
-    if (running.findCaller() !== undefined || running.some(({ work }) => Boolean(work.isInLoop))) return true;
+    if (running.findCaller() !== undefined || running.loops.size > 0) return true;
     if (origin !== undefined && isJob(origin)) return running.some(isJob);
     if (!isLate) return false;
     if (origin?.interruptedAt !== undefined) return this.#hasOlderWork;
@@ -163,18 +167,21 @@ export class Drain {
 
   /** A lock that may serve other work gets its signal when that has ended. */
   #interruptDue(): void {
-    const { running, clock } = this.#host;
+    const { running } = this.#host;
     const runs = running.all;
     const hasJobs = runs.some(isJob);
-    const hasLoops = runs.some(({ work }) => work.isInLoop);
+    const hasLoops = running.loops.size > 0;
     const hasOlderWork = this.#hasOlderWork;
     const mayRunOn = (run: Run): boolean => {
       if (run.work.kind !== 'handle') return isJob(run);
-      return run.isLate ? hasOlderWork : hasLoops || (hasJobs && run.isInJob);
+      if (run.isLate) return hasOlderWork;
+      // A callback that has run for longer than the deadline may be meant to run until its signal.
+      const isBrief = !run.work.isBare && this.#since - run.takenAt < this.#endAt - this.#since;
+      return (this.isShutdown && isBrief) || hasLoops || (hasJobs && run.job !== undefined);
     };
     for (const run of runs) {
       if (run.interruptedAt !== undefined || (this.#phase === 'draining' && mayRunOn(run))) continue;
-      running.interrupt(run, clock.now());
+      running.interrupt(run);
     }
   }
 
@@ -206,9 +213,11 @@ export class Drain {
     this.#notice?.cancel();
     this.#phase = 'givenUp';
     this.#interruptDue();
-    // A program may hold a lock for as long as it lives, so that alone is not worth a line.
-    if (this.#hasMoreThanHandles)
-      log('warn', `the shutdown's time is up, and it waits no longer for ${this.#describe()}`);
+    // A program may hold a lock for as long as it lives, so that alone is no warning.
+    log(
+      this.#hasMoreThanHandles ? 'warn' : 'info',
+      `the shutdown's time is up, and it waits no longer for ${this.#describe()}`,
+    );
     const works = running.all.map(({ work }) => work);
     const giveUp = (isFirst: boolean) =>
       Promise.allSettled(works.map((work) => (Boolean(work.givesUpFirst) === isFirst ? work.giveUp?.() : undefined)));
@@ -232,10 +241,10 @@ export class Drain {
   }
 
   #describe(): string {
-    const { all, writeCount } = this.#host.running;
+    const { running } = this.#host;
+    const { writeCount } = running;
     const writes = writeCount === 0 ? [] : [writeCount === 1 ? 'a write' : `${writeCount} writes`];
-    // Work that was added once for many callbacks names them all.
-    const works = [...new Set(all.map(({ work }) => work))].map((work) => work.describe());
+    const works = running.describe();
     return toList([this.alsoWaitsFor ?? [], works, writes].flat());
   }
 }

@@ -1,13 +1,16 @@
 /** The work that runs on a client, the writes that it has been given, and the callback that the calling code runs in. */
 import { AsyncScopes } from '../async-scopes.ts';
 import { ListenerList } from '../listener-list.ts';
+import type { Clock } from '../session/transport.ts';
 import type { Work } from './work.ts';
 
 export interface Run {
   readonly owner: RunningWork;
   readonly work: Work;
-  /** It was begun by a job, a message or a tick. */
-  readonly isInJob: boolean;
+  /** The job, message or tick that has taken this lock. */
+  readonly job: Work | undefined;
+  /** When this lock was taken. */
+  readonly takenAt: number;
   /** A callback of the program runs, until it asks for the drain that would wait for it. */
   isCalling: boolean;
   /** It began in the drain. */
@@ -27,11 +30,15 @@ interface Writes {
 export class RunningWork {
   /** Whether the drain has begun. */
   isLate = false;
+  /** The work that {@link Work.isInLoop}. */
+  readonly loops = new Set<Work>();
+  readonly #clock: Clock;
   readonly #onChange: () => void;
   #runs = new ListenerList<Run>();
   #writes = this.#newWrites();
 
-  constructor(onChange: () => void) {
+  constructor(clock: Clock, onChange: () => void) {
+    this.#clock = clock;
     this.#onChange = onChange;
   }
 
@@ -86,9 +93,23 @@ export class RunningWork {
     return run?.owner === this ? run : undefined;
   }
 
-  interrupt(run: Run, now: number): void {
-    run.interruptedAt = now;
+  /** The job, message or tick that the calling code belongs to. */
+  get job(): Work | undefined {
+    const { origin } = this;
+    return (this.findCaller(isJob) ?? (origin && isJob(origin) ? origin : undefined))?.work;
+  }
+
+  interrupt(run: Run): void {
+    run.interruptedAt = this.#clock.now();
     if (run.work.interrupt !== undefined) void scopes.run(run, () => run.work.interrupt?.());
+  }
+
+  /** The callbacks of one recipe are named together. */
+  describe(matches: (work: Work) => boolean = () => true): string[] {
+    const works = new Map(
+      this.all.flatMap(({ work }) => (matches(work) ? [[work.recipe ?? work, work] as const] : [])),
+    );
+    return [...works.values()].map((work) => work.describe());
   }
 
   /** The callbacks that the calling code runs in wait for a drain. */
@@ -103,19 +124,25 @@ export class RunningWork {
   forget(): void {
     this.isLate = false;
     this.#runs = new ListenerList();
+    this.loops.clear();
     this.#writes = this.#newWrites();
   }
 
   #toRun(work: Work, isCalling: boolean): Run {
-    const isInJob =
-      work.kind === 'handle' && (this.origin?.work.kind === 'job' || this.findCaller(isJob) !== undefined);
-    return { owner: this, work, isInJob, isCalling, isLate: this.isLate, interruptedAt: undefined };
+    const isLock = work.kind === 'handle';
+    const [job, takenAt] = isLock ? [this.job, this.#clock.now()] : [undefined, 0];
+    return { owner: this, work, job, takenAt, isCalling, isLate: this.isLate, interruptedAt: undefined };
   }
 
   #add(run: Run): () => void {
     const entry = this.#runs.add(run);
+    const { work } = run;
+    if (work.isInLoop) this.loops.add(work);
     this.#onChange();
-    return () => void (entry.remove() && this.#onChange());
+    return () => {
+      if (work.isInLoop) this.loops.delete(work);
+      if (entry.remove()) this.#onChange();
+    };
   }
 
   #newWrites(): Writes {

@@ -1,6 +1,7 @@
 /**
  * Closes an HTTP server of Node in a shutdown. Its own `close` returns no promise, and also waits for connections that
- * have no request: one that is kept alive, one that a browser has opened in advance, and a WebSocket.
+ * have no request: one that is kept alive, one that a browser has opened in advance, and a WebSocket. An event
+ * stream is not awaited either. It may last until the client closes, and a browser opens it again by itself.
  */
 
 interface Closing {
@@ -10,11 +11,15 @@ interface Closing {
 interface Request {
   readonly socket: Closing;
   readonly httpVersionMajor: number;
+  readonly method?: string;
+  readonly headers: { readonly accept?: string };
 }
 
 interface Response extends Closing {
   readonly headersSent: boolean;
   readonly writableFinished: boolean;
+  /** The headers as they were sent. Nothing else shows those of `writeHead`. */
+  readonly _header?: string | null;
   setHeader(name: string, value: string): unknown;
 }
 
@@ -33,24 +38,30 @@ export function isHttpServer(value: unknown): value is HttpServer {
   return 'maxRequestsPerSocket' in server || server.listenerCount('request') > 0;
 }
 
+/** The streamed answer to a POST has an end, and nobody would ask for it again. */
+const isEventStream = ({ method, headers }: Request, response: Response): boolean =>
+  method === 'GET' && `${headers.accept} ${response._header}`.includes('text/event-stream');
+
 /** Follows the server's requests from now on. `close` resolves when all are answered. */
 export function followRequests(server: HttpServer): { close(): Promise<void>; forget(): void } {
   /** Each connection answers in order, so its last response is enough. */
-  const lastResponses = new Map<Closing, { readonly response: Response; readonly mayKeepAlive: boolean }>();
+  const lastResponses = new Map<Closing, { readonly request: Request; readonly response: Response }>();
   let onChange: (() => void) | undefined;
-  const onRequest: OnRequest = ({ socket, httpVersionMajor }, response) => {
+  const onRequest: OnRequest = (request, response) => {
+    const { socket } = request;
     if (!lastResponses.has(socket))
       socket.once('close', () => {
         lastResponses.delete(socket);
         onChange?.();
       });
-    lastResponses.set(socket, { response, mayKeepAlive: httpVersionMajor === 1 });
+    lastResponses.set(socket, { request, response });
     if (onChange !== undefined) letEnd(socket);
   };
   /** Its client then sends no further request on this connection. */
   const letEnd = (socket: Closing): void => {
     const last = lastResponses.get(socket);
-    if (last?.mayKeepAlive && !last.response.headersSent) last.response.setHeader('connection', 'close');
+    if (last?.request.httpVersionMajor === 1 && !last.response.headersSent)
+      last.response.setHeader('connection', 'close');
     last?.response.once('close', () => onChange?.());
   };
   server.prependListener('request', onRequest);
@@ -58,7 +69,8 @@ export function followRequests(server: HttpServer): { close(): Promise<void>; fo
     close: () =>
       new Promise((resolve) => {
         onChange = () => {
-          for (const { response } of lastResponses.values()) if (!response.writableFinished) return;
+          for (const { request, response } of lastResponses.values())
+            if (!response.writableFinished && !isEventStream(request, response)) return;
           resolve();
         };
         for (const socket of lastResponses.keys()) letEnd(socket);

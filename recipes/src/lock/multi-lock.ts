@@ -24,7 +24,6 @@ import { checkAcquireOptions } from '../call/acquire-timeout.ts';
 import { LimitedCalls } from '../call/limited-call.ts';
 import type { Returned } from '../call/run-work.ts';
 import { LOCK_HABITS } from '../habits/redlock.ts';
-import { PATIENCE_MS } from '../ownership/list-patience.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
 import { FairLock, type LockAcquireOptions, type LockOptions, ownerAmong, scopesOf } from './fair-lock.ts';
@@ -46,6 +45,9 @@ const OPTIONS = withHabits(
   optionNames<keyof MultiLockOptions>({ inPathOrder: 'flag', reentrant: 'flag' }),
   LOCK_HABITS,
 );
+
+/** How long a call first waits for one lock before it releases the earlier ones. It then loses its turn at all of them. */
+const PATIENCE_MS = 5000;
 
 type Method = 'acquire' | 'tryAcquire';
 

@@ -27,6 +27,7 @@ import {
   REPEATABLE,
   shareClasses,
   unlessAborted,
+  workloadOf,
 } from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
@@ -156,17 +157,19 @@ class Migration {
     });
   }
 
-  /** Returns undefined if the lock was lost. */
+  /** Returns undefined if the lock was lost, or must be requested again. */
   async #applyAll(held: Ownership): Promise<MigrationRecord | undefined> {
     const wanted = new AbortController();
     const { signal } = wanted;
     const stops = [this.#signal, held.signal].map((each) => onAbort(each, () => wanted.abort(each.reason)));
     try {
-      for (;;) {
+      for (let isFirst = true; ; isFirst = false) {
         held.signal.throwIfAborted();
         const record = await this.#readRecord();
         const step = this.#steps[record.steps.length];
         if (step === undefined) return record;
+        // A drain decides whether another step may begin, when the lock is requested again.
+        if (!isFirst && workloadOf(this.#client).isDraining) return undefined;
         await this.#apply(step, record, held, signal);
       }
     } catch (error) {

@@ -15,7 +15,7 @@ import type { Line } from './line.ts';
 import type { LockNode } from './lock-node.ts';
 
 /** How long a line may stand still before a list first steps aside. */
-export const PATIENCE_MS = 500;
+const PATIENCE_MS = 500;
 const LOOK_MS = 250;
 /** Each of these contenders has blocked the list for longer than all of its wait before. */
 const BLOCKERS_MAX = 6;
@@ -36,12 +36,16 @@ export class ListPatience {
   /** The contenders for which it has stepped aside. */
   readonly #blockers = new Set<string>();
   #patienceMs = PATIENCE_MS;
+  #joinedAt: number;
+  /** How many of them have outlasted all its patience. */
+  #outlasted = 0;
   #lookAt: number;
   #lookedAt: LockNode | undefined;
 
   constructor(client: CuratorFramework) {
     this.#client = client;
     this.#beganAt = client.clock.now();
+    this.#joinedAt = this.#beganAt;
     this.#lookAt = this.#beganAt + LOOK_MS;
   }
 
@@ -52,6 +56,7 @@ export class ListPatience {
 
   noteReturn(): void {
     const now = this.#client.clock.now();
+    this.#joinedAt = now;
     this.#patienceMs = Math.max(PATIENCE_MS, now - this.#beganAt);
     this.#lookAt = now + LOOK_MS;
   }
@@ -71,7 +76,10 @@ export class ListPatience {
     this.#lookAt = now + LOOK_MS;
     if (name === undefined || name === node.znode?.name) return false;
     if (!this.#blockers.has(name) && now - since < this.#patienceMs) return false;
-    if (this.#blockers.add(name).size < BLOCKERS_MAX) return true;
+    // The line may have stood still before this list came.
+    if (!this.#blockers.has(name) && now - this.#joinedAt >= this.#patienceMs) this.#outlasted++;
+    this.#blockers.add(name);
+    if (this.#outlasted < BLOCKERS_MAX) return true;
     const cause = new Error(
       `${BLOCKERS_MAX} holders in a row have blocked a list for ever longer. They probably request another of its ` +
         'names inside their callbacks: let them request their names as one list too',

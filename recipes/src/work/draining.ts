@@ -1,5 +1,5 @@
 /** What a consumer and its callbacks tell a drain of their client. */
-import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import type { CuratorFramework } from 'zookeeper-client-ts';
 import { isAskedToStop, type Work, workloadOf } from 'zookeeper-client-ts/internal';
 import { isInterruption } from '../ownership/ownership.ts';
 
@@ -18,9 +18,8 @@ export function isStopped(
   error: unknown,
 ): boolean {
   if (signal && isInterruption(signal, error)) return true;
-  return (
-    client !== undefined && workloadOf(client).isStopped && (isAskedToStop(error) || hasCode(error, 'CLIENT_CLOSED'))
-  );
+  const workload = client && workloadOf(client);
+  return Boolean(workload?.isStopped && (workload.hasRefusedLock || isAskedToStop(error)));
 }
 
 const NAMES_MAX = 3;

@@ -55,6 +55,15 @@ describe('the close of an HTTP server', () => {
     await expect(once(connect(port, '127.0.0.1'), 'connect')).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   });
 
+  it('waits for no event stream', async () => {
+    const { ask, close } = await start(createServer());
+    const { response, answer } = await ask();
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(':\n\n');
+    await close().done;
+    response.end();
+    expect(await text((await answer)[0])).toBe(':\n\n');
+  });
+
   it('waits no longer for a request whose client has left', async () => {
     const { ask, close } = await start(createServer());
     const { request, answer } = await ask();

@@ -287,9 +287,11 @@ const selectorOf = (client: CuratorFramework, id: string) =>
 const leader = { id: 'other', isLeader: true };
 /** Closing may end a leadership before the caller's turn comes. */
 const ledUntilClosed = (held: Held) =>
-  held.isHeld() || ['RELEASED', 'CLIENT_CLOSED'].includes(held.signal.reason.reason);
+  held.isHeld() || ['RELEASED', 'INTERRUPTED', 'CLIENT_CLOSED'].includes(held.signal.reason.reason);
 const hasLeader = ([first]: { id: string }[]) => first?.id === leader.id;
 
+/** It does not read the signal, so its return counts as done. */
+const untilEnded = (held: Ownership) => new Promise((resolve) => held.onEnd(resolve));
 const YEARLY = { cron: '@yearly' };
 const isSchedulePaused = (stage: Stage) => stage.has(`${PATH}-schedule-state/paused`);
 const stopsSchedule = {
@@ -398,7 +400,7 @@ const elections = [
   ),
   // When a schedule is stopped, its work returns, which counts as done. Recording that may take as long as the session lives.
   ...rowsOf(
-    { make: ({ client }) => oncePerPeriod(client, PATH, 3_600_000, untilAborted) },
+    { make: ({ client }) => oncePerPeriod(client, PATH, 3_600_000, untilEnded) },
     {
       'ScheduleHandle.close of oncePerPeriod, by calling it': {
         ...stopsSchedule,
@@ -407,7 +409,7 @@ const elections = [
     },
   ),
   ...rowsOf(
-    { make: ({ client }) => schedule(client, PATH, { everyMs: 1 }, untilAborted) },
+    { make: ({ client }) => schedule(client, PATH, { everyMs: 1 }, untilEnded) },
     closing('ScheduleHandle', stopsSchedule),
   ),
   ...rowsOf(

@@ -114,8 +114,11 @@ function endings(name: string, clause: keyof Clauses, end: (cell: Cell) => unkno
       clause,
       play: async (cell, allowed) => {
         const ended = ending(cell);
+        // A busy client takes calls until it has drained. A closed one also refuses a stream, which would otherwise end.
+        const more =
+          clause !== 'clientClosed' ? [] : [cell.stage.base.lifecycle === 'STARTED' ? 'result' : 'CLIENT_CLOSED'];
         cell.call(optionsOf(cell));
-        await Promise.all([ended, cell.expect(allowed, PROMPT_MS)]);
+        await Promise.all([ended, cell.expect([...allowed, ...more], PROMPT_MS)]);
         if (cell.settled?.outcome !== 'result' && !cell.row.outlastsAbort) cell.effects = 0;
       },
     },
@@ -133,6 +136,9 @@ function endings(name: string, clause: keyof Clauses, end: (cell: Cell) => unkno
     }),
   ];
 }
+
+/** What the drain waits for, and how long by default, is the subject of `../stopping`. */
+const closeClient = ({ stage }: Cell) => stage.base.close({ timeoutMs: BRIEF_MS });
 
 const opposite = ({ row, subject, stage }: Cell) => row.opposite?.(subject, stage);
 const firstCall = ({ row, subject, stage }: Cell) => row.call(subject, {}, stage);
@@ -269,14 +275,11 @@ export const SITUATIONS: readonly Situation[] = [
     ...situation,
     isFor: (row: Row) => row.close !== undefined,
   })),
-  ...endings('closing the client', 'clientClosed', ({ stage }) => stage.base.close()),
+  ...endings('closing the client', 'clientClosed', closeClient),
   ...at([offline], 'closing the client', 'clientClosed', async (cell, allowed) => {
     cell.hasEnded = true;
     await offline.begin(cell);
-    await Promise.all([
-      cell.beside('closing the client', () => cell.stage.base.close()),
-      cell.expect(allowed, PROMPT_MS),
-    ]);
+    await Promise.all([cell.beside('closing the client', () => closeClient(cell)), cell.expect(allowed, PROMPT_MS)]);
   }),
 
   ...races('the opposite, then the call', (cell) => [opposite(cell)], 1),

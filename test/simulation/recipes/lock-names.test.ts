@@ -290,7 +290,7 @@ describe.each([
     const tokens: bigint[] = [];
     const note = (held) => void tokens.push(held.token ?? held.parts[0].token);
     await run.perform(() => void listOf(run.client)(['z', 'a'], note));
-    await run.runFor(1_000);
+    await run.runFor(6_000);
     await run.performElsewhere(() => theirs.request(['a', 'b'], { timeoutMs: 100 }, note));
     await run.perform(() => listOf(run.client)(['a', 'b'], note));
     const { lastZxid } = run.server.database;

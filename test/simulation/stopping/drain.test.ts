@@ -1,5 +1,6 @@
 /** What a drain does besides waiting for each kind of work: `ways-to-end.test.ts` has that. */
 import { describe, expect, it } from 'vitest';
+import { workloadOf } from 'zookeeper-client-ts/internal';
 import {
   InterProcessMutex,
   LeaderLatch,
@@ -116,6 +117,20 @@ describe('a drain', () => {
       expect([seen, errors]).toEqual([{ signal: 6000, successor: 6000 }, []]);
     });
 
+    it.each(FED)('inside %s repeats work that has returned at the signal of that lock', async (_, place) => {
+      const { run, drain } = await stage();
+      let repeats = 0;
+      await run.performElsewhere(() => place.feed(run.other));
+      await run.perform(
+        async () => void place.start(run.client, () => withLock(run.client, (held) => aborted(held.signal))),
+      );
+      await run.runFor(500);
+      await drain();
+      await run.performElsewhere(async () => void place.start(run.other, async () => repeats++));
+      await run.runFor(1000);
+      expect(repeats).toBe(1);
+    });
+
     it('beside a job fires its signal at once', async () => {
       const { run, sleep, now, drain } = await stage();
       await run.perform(() => jobsOf(run.client).add('a'));
@@ -124,6 +139,24 @@ describe('a drain', () => {
       await run.runFor(500);
       expect([await drain(), await signalled]).toEqual([5000, 0]);
     });
+  });
+
+  it('after a stop signal interrupts a callback at once that has run for longer than the deadline', async () => {
+    const { run, time } = await stage();
+    void lockManager(run.client, '/locks').request('a', ({ signal }) => aborted(signal));
+    await run.runFor(26_000);
+    workloadOf(run.client).stopTaking(undefined);
+    expect(await time(() => run.client.close())).toBe(0);
+  });
+
+  it('counts no attempt for a job that fails because it has awaited a refused call', async () => {
+    const { run, errors, sleep, drain } = await stage();
+    const batch = sleep(1000).then(() => lockManager(run.client, '/locks').request('a', () => undefined));
+    await run.perform(() => jobsOf(run.client).add('a'));
+    jobsOf(run.client).work(() => batch.catch(() => Promise.reject(new Error('no batch'))), JOB);
+    await run.runFor(500);
+    await drain();
+    expect([await run.perform(() => jobsOf(run.client).counts()), errors]).toMatchObject([{ waiting: 1 }, []]);
   });
 
   it('keeps a lock that is never released for as long as a job runs, which may need it', async () => {

@@ -76,10 +76,16 @@ describe.each(Object.entries(PLACES))('%s', (name, place) => {
   const successor = place.isDoneOnce ? undefined : 1500;
 
   describe.each(DRAINS)('at %s', (_, end, deadlineMs, jobSignalMs) => {
-    const signal = place.kind === 'job' ? jobSignalMs : 0;
+    const isLock = place.kind === 'callback' && !place.isElection && name !== 'a key of shards';
+    const signal = place.kind === 'job' || (isLock && end === shutDown) ? jobSignalMs : 0;
 
     it('runs to its end first', async () => {
-      expect(await play(place, end, works)).toMatchObject({ ...once, ended: 1500, successor });
+      const isApplied = name === 'a step of a migration' && signal > 0;
+      expect(await play(place, end, works)).toMatchObject({
+        ...once,
+        ended: 1500,
+        successor: isApplied ? undefined : successor,
+      });
     });
 
     it('gets its signal, and passes on when it has cleaned up', async () => {
