@@ -279,7 +279,11 @@ export const SITUATIONS: readonly Situation[] = [
   ...at([offline], 'closing the client', 'clientClosed', async (cell, allowed) => {
     cell.hasEnded = true;
     await offline.begin(cell);
-    await Promise.all([cell.beside('closing the client', () => closeClient(cell)), cell.expect(allowed, PROMPT_MS)]);
+    // The drain first tries to give back what the client holds.
+    await Promise.all([
+      cell.beside('closing the client', () => closeClient(cell)),
+      cell.expect(allowed, 2 * PROMPT_MS),
+    ]);
   }),
 
   ...races('the opposite, then the call', (cell) => [opposite(cell)], 1),

@@ -29,7 +29,7 @@ export const WITHOUT_ROW: Readonly<Record<string, string>> = {
   'InterProcessLock.acquire': INTERFACE,
   'InterProcessLock.tryAcquire': INTERFACE,
   'CuratorFramework.drain':
-    'its time limit is a deadline, at which it resolves: `stopping/drain.test.ts` has its table',
+    'its time limit is a deadline, at which it resolves: `stopping/ways-to-end.test.ts` has its table',
   'GzipCompressionProvider.compress': LOCAL,
   'GzipCompressionProvider.decompress': LOCAL,
   jobEvents$: LOCAL,
