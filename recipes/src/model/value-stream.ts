@@ -32,10 +32,10 @@ export function valueStream<State, T>(states: AsyncIterable<State>, start: () =>
         return END;
       }
       // Overlapping calls take turns, or a skipped state would give the earlier call the later value.
-      let last: Promise<unknown> = Promise.resolve();
+      let last: Promise<unknown> | undefined;
       return {
         next() {
-          const result = last.then(pull);
+          const result = last?.then(pull) ?? pull();
           last = result.catch(() => undefined);
           return result;
         },

@@ -46,7 +46,7 @@ export const JOB_FEATURE_ROWS: readonly Row[] = [
         gives: { state: 'waiting' },
       },
       watchJob$: {
-        kind: subscription,
+        kind: { ...subscription, sessionOver: loop.sessionOver },
         call: (queue) => firstFrom(watchJob$(queue, 'id')),
         gives: { state: 'waiting' },
         isThin: true,

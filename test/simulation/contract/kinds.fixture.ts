@@ -161,12 +161,12 @@ export const loop: Kind = {
   ...wait,
   limit: absent('a stream has no end to wait for'),
   recipeClosed: ['end', 'RECIPE_STATE'],
+  clientClosed: ['end'],
 };
 
 /** A subscription to a watch stream, up to its first value. */
 export const subscription: Kind = {
   ...loop,
   abort: absent('the subscriber unsubscribes'),
-  clientClosed: ['end'],
   sessionOver: ['end', 'SESSION_FAILED'],
 };

@@ -14,7 +14,7 @@ const stored = (stage: Stage) => store(stage).then(() => One.at(stage.client));
 const writes = (stage: Stage) => (stage.textAt(PATH) ?? 'x').length - 1;
 const hasChild = (children: ReadonlyMap<string, string>) => children.get('c') === 'x';
 /** A model's loop ends with its client. */
-const watching = { ...loop, clientClosed: subscription.clientClosed, sessionOver: subscription.sessionOver };
+const watching = { ...loop, sessionOver: subscription.sessionOver };
 
 export const MODEL_ROWS: readonly Row[] = [
   ...rowsOf(

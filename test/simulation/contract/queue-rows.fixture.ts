@@ -210,8 +210,10 @@ const consumers = [
   }),
   ...rowsOf(
     closable(async (stage) => {
-      const { queue } = await holding.make(stage);
+      const { queue, message } = await holding.make(stage);
       await queue.put('another');
+      // A close would wait for it. The consumer then reads the next one ahead.
+      await message.ack();
       return queue;
     }),
     closing('ItemQueue', { kind: { ...closure, limit: ['result'] } }),

@@ -138,7 +138,7 @@ describe.each(Object.entries(locks))('a %s', (_, lockOf) => {
     const lock = lockOf(run.client);
     const held = await run.perform(() => lock.acquire());
     await run.perform(() => run.client.close());
-    expect(held.signal.reason).toMatchObject({ reason: 'CLIENT_CLOSED' });
+    expect(held.signal.reason).toMatchObject({ reason: 'INTERRUPTED' });
     expect(await run.performElsewhere(() => lockOf(run.other).tryAcquire())).toBeDefined();
     await expect(run.perform(() => lock.acquire())).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
   });
@@ -149,8 +149,9 @@ describe.each(Object.entries(locks))('a %s', (_, lockOf) => {
     ['mine', 'mine'],
   ])('with the default data %j stores %j', async (defaultData, stored) => {
     const { server, client } = await onFakeServer({ defaultData });
-    await lockOf(client).acquire();
+    const held = await lockOf(client).acquire();
     expect(server.dataOf(server.paths.findLast((path) => server.ownerOf(path) !== 0n) ?? '')).toBe(stored);
+    await held.release();
     await client.close();
   });
 });
@@ -177,7 +178,8 @@ it.each([
       }
     };
     await expect(acquire(client)).resolves.toBeDefined();
-    await client.close();
+    // The fake clock stands still.
+    await client.close({ timeoutMs: 0 });
   }
 });
 
@@ -194,7 +196,7 @@ it.each(
   const { server, client } = await onFakeServer();
   await acquire(client);
   expect(server.paths.map((path) => server.dataOf(path))).toEqual(['', '']);
-  await client.close();
+  await client.close({ timeoutMs: 0 });
 });
 
 it('a time-out names the present holder after the line has moved on', async () => {
