@@ -237,10 +237,9 @@ describe('closeOnSignals', () => {
   it('outlasts work that stops by throwing, with no catch above it', async () => {
     const closing = `
       closeOnSignals(() => sleep(200).then(() => console.log('pool')), client);
-      await new recipes.InterProcessMutex(client, '/lock').using(({ signal }) => {
-        console.log('holding');
-        return sleep(600000, undefined, { signal });
-      });`;
+      await using held = await new recipes.InterProcessMutex(client, '/lock').acquire();
+      console.log('holding');
+      await sleep(600000, undefined, { signal: held.signal });`;
     const result = await stop(closing, 'SIGINT');
     expect([result, logged]).toEqual([
       { code: null, endedBy: 'SIGINT', output: 'holding\npool\n', isAlive: false },

@@ -169,6 +169,7 @@ export const FUNCTION_PLACES: Place[] = [
       },
     }),
     without: {},
+    isInWrite: true,
   }),
   inCall("a schema's check", ['Schema.validate'], create, {
     options: (code) => ({
