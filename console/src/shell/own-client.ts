@@ -34,7 +34,8 @@ export async function closeClient(client: CuratorFramework): Promise<void> {
   const { zookeeper } = client;
   const late = client.clock.after(CLOSE_MS, () => zookeeper.abandon());
   try {
-    await client.close();
+    // The command has ended, so nothing is left to wait for.
+    await client.close({ timeoutMs: 0 });
   } finally {
     late.cancel();
   }

@@ -101,7 +101,7 @@ describe('consoleHandler', () => {
       .match(/(?<=\0\0\0[^\0])\/[\w/.-]+/g);
     expect(paths.length).toBeGreaterThan(100);
     // With these two, every client finds out what its server can do.
-    const PROBES = ['/keeper/api_version', '/zookeeper/offers'];
+    const PROBES = ['/zookeeper/leases', '/keeper/api_version'];
     expect(paths.filter((path) => !/^\/apps\/shop(\/|$)/.test(path))).toEqual(PROBES);
     expect(sent.filter(({ length }) => length === 4)).toEqual([]);
   });
