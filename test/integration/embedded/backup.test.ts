@@ -17,7 +17,12 @@ const versions = [${LANES}].map(() => 0);
 for (const lane in versions) await client.create('/' + lane, { idempotent: true });
 setInterval(() => console.log('acknowledged ' + versions), 5);
 versions.forEach(async (_, lane) => {
-  for (;;) versions[lane] = (await client.setData('/' + lane, Buffer.alloc(lane * 20_000, 1))).version;
+  // The outcome of a write may be unknown when its host is killed.
+  const unlessLost = (error) => (error.code === 'CONNECTION_LOSS' ? undefined : Promise.reject(error));
+  for (;;) {
+    const stat = await client.setData('/' + lane, Buffer.alloc(lane * 20_000, 1)).catch(unlessLost);
+    versions[lane] = stat?.version ?? versions[lane];
+  }
 });`;
 
 const READER = `${connecting('{}', "embedded('./restored')")}

@@ -67,7 +67,7 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       [
         'a damaged last write',
         (log) => writeFileSync(log, readFileSync(log, 'latin1').replace('n49', 'n94'), 'latin1'),
-        /transactions up to 0x34 were durable/,
+        /transactions up to 0x33 were durable/,
       ],
       ['a missing log', (log) => rmSync(log), /log/],
     ])('is refused with %s, stays as it is, and serves again when it is mended', async ([, damage, reason], test) => {
