@@ -69,7 +69,8 @@ beforeEach(async () => {
   client.on('error', () => undefined);
 });
 afterEach(async () => {
-  await client.close();
+  // Many calls still hold what they have got.
+  await client.close({ timeoutMs: 0 });
   await Promise.allSettled(results.map(async (result) => (await result)?.close?.()));
   results = [];
 });
@@ -192,6 +193,7 @@ const INSTANCES: Record<string, () => unknown> = {
 async function instanceFor({ owner, entry, method }: Call): Promise<any> {
   const construct = ALL.find(({ title }) => title === `new ${owner}`);
   const instance =
+    (owner === 'CuratorFramework' && method === 'close' ? await clients.connect(server.connectString) : undefined) ??
     (await INSTANCES[owner]?.()) ??
     (construct && new MODULES[entry][owner](...argumentsOf(construct), optionsOf(construct)));
   if (instance === undefined) throw new Error(`add an instance of ${owner}`);

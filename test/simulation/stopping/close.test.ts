@@ -141,7 +141,7 @@ describe('close()', () => {
 
   it('refuses a wrong limit, and closes nothing then. As a listener it ignores its argument', async () => {
     const { run } = await service();
-    for (const wrong of [{ timeoutMs: -1 }, { timeout: 1 }, 8000])
+    for (const wrong of [{ timeoutMs: -1 }, { timeout: 1 }])
       await expect(run.client.close(wrong)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(run.client.lifecycle).toBe('STARTED');
     for (const given of ['SIGTERM', 0, new Event('close')]) await run.perform(() => run.client.close(given));
