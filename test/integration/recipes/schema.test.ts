@@ -25,7 +25,7 @@ const uses: Record<string, (client: CuratorFramework, path: string) => Promise<u
   semaphore: (client, path) => new recipes.InterProcessSemaphoreV2(client, path, 2).using(nothing),
   async readWriteLock(client, path) {
     const { readLock, writeLock } = new recipes.InterProcessReadWriteLock(client, path);
-    await writeLock.using(() => readLock.using(nothing));
+    await writeLock.using((owner) => readLock.using(nothing, { owner }));
   },
   async latch(client, path) {
     await using latch = new recipes.LeaderLatch(client, path).start();

@@ -1,5 +1,5 @@
 /** The rows of `table.js` for job queues without limits. */
-import { forEver, HOUR_MS, planned, TRACE, toPlain, until, upTo } from './tools.js';
+import { die, forEver, HOUR_MS, planned, TRACE, toPlain, until, upTo } from './tools.js';
 
 export const open = ({ JobQueue, client, path }, options = {}) =>
   new JobQueue(client, path, { partitions: 1, ...options });
@@ -8,7 +8,7 @@ export const open = ({ JobQueue, client, path }, options = {}) =>
 export async function startDoomedWorker(tools, work, options) {
   const client = await tools.connect();
   open({ ...tools, client }).work(work, options);
-  return () => client.close();
+  return () => die(client);
 }
 
 /** Starts a worker that returns each job's data. @returns the ids of the jobs that it has run */

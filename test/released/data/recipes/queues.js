@@ -1,5 +1,5 @@
 /** The rows of `table.js` for Curator's queues. */
-import { DATES, forEver, HOUR_MS, planned, TRACE, until, upTo } from './tools.js';
+import { DATES, die, forEver, HOUR_MS, planned, TRACE, until, upTo } from './tools.js';
 
 const open = (tools, kind = 'DistributedQueue', options = {}) =>
   new tools[kind](tools.client, tools.path, { serializer: tools.string, ...options });
@@ -28,7 +28,7 @@ async function gives({ expect }, queue, values, left = 0) {
 async function crash(tools, options) {
   const client = await tools.connect();
   await new Promise((got) => withErrorPath({ ...tools, client }).onMessage(() => got() ?? forEver(), options));
-  await client.close();
+  await die(client);
 }
 
 async function leaveMessage(tools) {

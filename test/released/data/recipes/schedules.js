@@ -1,6 +1,6 @@
 /** The rows of `table.js` for schedules. */
 import { open, untilCounts } from './jobs.js';
-import { aWhile, forEver, HOUR_MS, planned, toPlain, until } from './tools.js';
+import { aWhile, die, forEver, HOUR_MS, planned, toPlain, until } from './tools.js';
 
 const YEARLY = { cron: '0 0 1 1 *', timeZone: 'Europe/Berlin', catchUp: 'all', id: 'writer' };
 const HEIR = { ...YEARLY, id: 'heir' };
@@ -28,7 +28,7 @@ async function dieInTick(tools) {
   schedule(client, path, YEARLY, () => runs.shift()());
   await until(() => runs, { length: 0 });
   await until(async () => ({ isRunning: !!(await readSchedule(client, path)).running }), { isRunning: true });
-  await client.close();
+  await die(client);
   return await readSchedule(tools.client, path);
 }
 
@@ -128,7 +128,7 @@ export const SCHEDULES = {
       const dying = await tools.connect();
       schedule(dying, path, YEARLY, { queue: { add }, data: 'of the writer' });
       await until(() => client.checkExists(`${path}-jobs/jobs`), { numChildren: 2 });
-      await dying.close();
+      await die(dying);
     },
     async soon(tools) {
       const { schedule, readSchedule, client, path, expect } = tools;

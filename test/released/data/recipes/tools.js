@@ -44,3 +44,6 @@ export const upTo = (length) => Array.from({ length }, (_, number) => number);
 export const toPlain = (value) => JSON.parse(JSON.stringify(value));
 
 export const TRACE = { traceparent: '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01' };
+
+/** Ends a client as a crash does. Its session goes first, so that `close` can give nothing back. */
+export const die = (client) => Promise.all([client.zookeeper.close(), client.close({ timeoutMs: 0 })]);
