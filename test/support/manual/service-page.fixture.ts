@@ -85,7 +85,7 @@ import { connectToZooKeeper } from './zookeeper.js';
 
 const client = await connectToZooKeeper();
 const stop = oncePerPeriod(client, '/jobs/report', 86_400_000, ({ signal }, day) => writeReport(day, signal));
-closeOnSignals(client, { close: stop });`,
+closeOnSignals(client, { close: stop }, { timeoutMs: 3_000 });`,
 
   'report-now.ts': `
 import { lockManager } from 'curator-ts';
