@@ -1,4 +1,5 @@
 /** A job while it runs, when it fails, and afterwards. */
+import { once } from 'node:events';
 import { firstValueFrom, mergeMap, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { type HeldJob, type Job, JobQueue, json, UnrecoverableError, withTrace } from 'zookeeper-recipes-ts';
@@ -264,7 +265,9 @@ describe('control', () => {
     const { run, jobs, errors, info } = await withJobs();
     await run.perform(() => jobs.add('a', { id: 'a' }));
     const signals: AbortSignal[] = [];
-    jobs.work(({ signal }) => signals.push(signal) && jobs.close({ timeoutMs: 300 }), { timeoutMs: 60_000 });
+    const work = ({ signal }) =>
+      signals.push(signal) && jobs.close({ timeoutMs: 300 }).then(() => once(signal, 'abort'));
+    jobs.work(work, { timeoutMs: 60_000 });
     await run.runFor(1000);
     expect([signals[0]?.aborted, errors]).toEqual([true, []]);
     expect(await info('a')).toMatchObject({ state: 'waiting', attempts: 0, crashes: 0 });
