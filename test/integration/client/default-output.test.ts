@@ -71,7 +71,7 @@ it.each([
   [
     'only closes',
     (client, block) => new InterProcessMutex(client, '/import').acquire().then(block),
-    /lost the session: /,
+    /lost the session and the lock \/import: /,
   ],
 ])(
   'a holder that blocks the event loop for longer than its session, and then %s, prints its loss',

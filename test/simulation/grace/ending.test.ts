@@ -27,7 +27,8 @@ describe.each(['standard', 'lease', 'session'] as const)("close() under the poli
     stage.ensemble.kill('s1');
     // The pauses between its attempts have grown by then.
     await stage.world.runFor(5000);
-    return { stage, close: () => holder.run(() => holder.client.close()) };
+    // A drain would first wait for the release.
+    return { stage, close: () => holder.run(() => holder.client.close({ timeoutMs: 0 })) };
   };
 
   it('frees its locks on a server that returns within 2 s', async () => {

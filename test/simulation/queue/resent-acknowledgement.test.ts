@@ -89,7 +89,7 @@ it.each(['SUSPENDED', 'RECONNECTED'] as const)(
 );
 
 it.each(['in the outage', 'just before it'] as const)(
-  'a close sends no acknowledgement without the write that came first, if both were made %s',
+  'a close lets an acknowledgement land with the write that came first, if both were made %s',
   async (when) => {
     const { run, faults, queue, message } = await holdingOne();
     run.wire.refuses = true;
@@ -104,6 +104,6 @@ it.each(['in the outage', 'just before it'] as const)(
     await run.perform(() => queue.close());
     run.wire.refuses = false;
     await run.perform(() => run.client.close());
-    expect([left(run).items, run.textAt('/result')]).toEqual([1, undefined]);
+    expect([left(run).items, run.textAt('/result')]).toEqual([0, '']);
   },
 );
