@@ -19,7 +19,7 @@ interface Response extends Closing {
   readonly headersSent: boolean;
   readonly writableFinished: boolean;
   /** The headers as they were sent. Nothing else shows those of `writeHead`. */
-  readonly _header?: string | null;
+  readonly _header?: unknown;
   setHeader(name: string, value: string): unknown;
 }
 
@@ -38,9 +38,11 @@ export function isHttpServer(value: unknown): value is HttpServer {
   return 'maxRequestsPerSocket' in server || server.listenerCount('request') > 0;
 }
 
+const EVENT_STREAM = 'text/event-stream';
+
 /** The streamed answer to a POST has an end, and nobody would ask for it again. */
 const isEventStream = ({ method, headers }: Request, response: Response): boolean =>
-  method === 'GET' && `${headers.accept} ${response._header}`.includes('text/event-stream');
+  method === 'GET' && (headers.accept === EVENT_STREAM || String(response._header).includes(EVENT_STREAM));
 
 /** Follows the server's requests from now on. `close` resolves when all are answered. */
 export function followRequests(server: HttpServer): { close(): Promise<void>; forget(): void } {

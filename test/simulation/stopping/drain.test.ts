@@ -141,6 +141,37 @@ describe('a drain', () => {
     });
   });
 
+  it('repeats the job of a loop that has stopped at the signal of a lock, and settles before it releases', async () => {
+    const { run, drain } = await stage();
+    const jobs = jobsOf(run.client);
+    await run.perform(() => jobs.add('a'));
+    void (async () => {
+      for await (const job of jobs.consume()) {
+        await using held = await new InterProcessMutex(run.client, '/lock').acquire();
+        await aborted(held.signal);
+        await job.complete();
+      }
+    })().catch(() => undefined);
+    await run.runFor(500);
+    await drain();
+    expect(await run.perform(() => jobs.counts())).toMatchObject({ waiting: 1, done: 0 });
+  });
+
+  it('repeats a job that has stopped at the signal of a lock that it took through a limiter', async () => {
+    const { run, sleep, drain } = await stage();
+    const jobs = jobsOf(run.client);
+    await run.perform(() => jobs.addBulk([{ data: 'a' }, { data: 'b' }]));
+    const locks = lockManager(run.client, '/locks');
+    let next: () => void;
+    const first = () => sleep(100).then(() => void sleep(50).then(() => next()));
+    const second = () =>
+      new Promise((resolve) => (next = () => resolve(locks.request('a', (lock) => aborted(lock.signal)))));
+    jobs.work(({ data }) => (data === 'a' ? first() : second()), { concurrency: 2 });
+    await run.runFor(500);
+    await drain();
+    expect(await run.perform(() => jobs.counts())).toMatchObject({ waiting: 1, done: 1 });
+  });
+
   it('after a stop signal interrupts a callback at once that has run for longer than the deadline', async () => {
     const { run, time } = await stage();
     void lockManager(run.client, '/locks').request('a', ({ signal }) => aborted(signal));
