@@ -3,7 +3,14 @@
  * The work of a call sees one signal, which stands for both.
  */
 import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
-import { checkOptions, isError, optionNames, unlessAborted, workloadOf } from 'zookeeper-client-ts/internal';
+import {
+  checkOptions,
+  EXIT_CODE_MAX,
+  isError,
+  optionNames,
+  unlessAborted,
+  workloadOf,
+} from 'zookeeper-client-ts/internal';
 import { mayBeIgnored } from '../lifecycle/error-events.ts';
 import { OutageLimit } from '../waiting/outage-limit.ts';
 import { type AcquireTimeoutError, checkTimeout, withinTime } from './acquire-timeout.ts';
@@ -26,8 +33,6 @@ export function checkLimit(call: string, options: CallLimit): void {
   checkOptions(call, options, OPTIONS);
   checkTimeout(options.timeoutMs);
 }
-
-const EXIT_CODE_MAX = 255;
 
 /**
  * The limit in the argument of a call that programs also use as a listener. It then gets an exit code, the name of a

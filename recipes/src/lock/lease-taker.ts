@@ -318,5 +318,4 @@ export class LeaseTaker implements LeaseWaiter {
   }
 }
 
-export { LEASES };
 export const LEASE = 'lease-';

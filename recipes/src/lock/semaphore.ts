@@ -37,6 +37,7 @@ import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
 import type { Returned } from '../call/run-work.ts';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
+import { LEASES } from '../ownership/contender-names.ts';
 import { Line } from '../ownership/line.ts';
 import { readLine } from '../ownership/line-order.ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -44,14 +45,7 @@ import { OwnershipLog } from '../ownership/ownership-log.ts';
 import { snapshot } from '../serializer/snapshot.ts';
 import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
 import { type FairLock, type LockAcquireOptions, ownerAmong, scopesOf } from './fair-lock.ts';
-import {
-  LEASE,
-  LEASES,
-  type LeaseRequest,
-  LeaseTaker,
-  type LeaseTakerParts,
-  type SharedCountReader,
-} from './lease-taker.ts';
+import { LEASE, type LeaseRequest, LeaseTaker, type LeaseTakerParts, type SharedCountReader } from './lease-taker.ts';
 import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
 import { readContender, tryForLock, waitForLock } from './lock-wait.ts';
 import { countHandle } from './lock-work.ts';
