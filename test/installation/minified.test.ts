@@ -23,9 +23,9 @@ connect(process.argv[2]).then(async (client) => {
 `;
 
 describe.each([
-  ['InterProcessMutex', 350, "new InterProcessMutex(client, '/lock').using((held) => held.token)"],
-  ['lockManager', 355, "lockManager(client, '/locks').request('a', (lock) => lock.token)"],
-  ['lead', 345, "new Promise((resolve) => lead(client, '/leader', ({ token }) => resolve(token)))"],
+  ['InterProcessMutex', 330, "new InterProcessMutex(client, '/lock').using((held) => held.token)"],
+  ['lockManager', 330, "lockManager(client, '/locks').request('a', (lock) => lock.token)"],
+  ['lead', 320, "new Promise((resolve) => lead(client, '/leader', ({ token }) => resolve(token)))"],
 ])('a minified program that only uses %s has at most %d KB and no server, and runs', (name, kbMax, locking) => {
   it.each([
     ['esbuild-esm', 'out.mjs', [...ESBUILD, '--format=esm', '--outfile=out.mjs']],

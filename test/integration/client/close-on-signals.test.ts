@@ -209,7 +209,9 @@ describe('closeOnSignals', () => {
     const resources = "{ close: () => console.log('pool') }, client, () => new Promise(() => {})";
     const result = await stop(`closeOnSignals(${resources}, { timeoutMs: 4500 });`, 'SIGTERM');
     expect(result).toEqual({ code: null, endedBy: 'SIGTERM', output: 'ready\npool\n', isAlive: false });
-    expect(logged).toMatch(/the shutdown still waits for argument 3 .*waits no longer for argument 3/s);
+    expect(logged).toMatch(
+      /^zookeeper:framework after 4 s, the shutdown still waits for argument 3 .*waits no longer for argument 3/s,
+    );
   });
 
   it.each(['client', 'client, jobs', 'client, stop', 'client, { timeoutMs: 30000 }'])(

@@ -16,12 +16,12 @@ beforeAll(() => {
   symlinkSync(root, installed('linked/node_modules/curator-ts'), 'junction');
 });
 
-it('the package ships only what runs, in at most 11.5 MB and 850 files', () => {
+it('the package ships only what runs, in at most 11 MB and 850 files', () => {
   const folder = installed('node_modules/curator-ts');
   expectOnlyWhatRuns(folder);
   const sizes = filesIn(folder).map((file) => statSync(join(folder, file)).size);
   expect(sizes.length).toBeLessThanOrEqual(850);
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(11_500_000);
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(11_000_000);
 });
 
 // In a cycle, a file would read another's variables while they are still undefined.

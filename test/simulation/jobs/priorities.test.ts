@@ -54,11 +54,11 @@ async function requestsPerJob(priorities: number, shift: number): Promise<number
   return requests / backlog.length;
 }
 
-// With a thousand priorities the workers collide by chance, so one backlog differs from the next by 2 %. Their mean is 3.5, so it takes nine.
+// With a thousand priorities the workers collide by chance, so one backlog differs from the next by 2 %. Their mean is 3.48, so it takes nine.
 it.each([
   ['one priority', 1, 2.5, 1],
   ['three priorities', 3, 2.5, 1],
-  ['a thousand priorities', 1_000, 3.6, 9],
+  ['a thousand priorities', 1_000, 3.5, 9],
 ])('a job of a backlog with %s costs 30 workers few requests', async (_, priorities, requestsMax, backlogs) => {
   let sum = 0;
   for (let shift = 0; shift < backlogs; shift++) sum += await requestsPerJob(priorities, shift);
