@@ -4,7 +4,7 @@
  * A closed scope counts for nothing, also for work that outlives it. A new scope unlinks those around it that have ended,
  * so a loop in which each turn starts the next keeps only the turns that still run.
  */
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 
 interface Scope<Value> {
   readonly value: Value;
@@ -87,8 +87,12 @@ export interface SpanHook {
 /** One for each adapter that records spans, in any copy of this package. They are alike, so the first one serves. */
 export const spanHooks = shared[SPAN_HOOKS];
 
+/** Calls a program's code. What it stores with `AsyncLocalStorage.enterWith` stays with it, and never reaches the next call. */
+export const inOwnContext = <T>(run: () => T): T => new AsyncResource('CuratorCallback').runInAsyncScope(run);
+
 /** Calls a program's listener or callback. It gets neither the locks nor the span of whoever caused the call. */
-export const outsideLocks = <T>(run: () => T): T => lockScopes.outside(spanHooks[0]?.drop(run) ?? run);
+export const outsideLocks = <T>(run: () => T): T =>
+  inOwnContext(() => lockScopes.outside(spanHooks[0]?.drop(run) ?? run));
 
 /** Runs a call in its caller's span. Work that outlives the call loses the span when the call settles. */
 export const lendSpan = <T>(call: () => T): T => (spanHooks[0]?.lend(call) ?? call)();

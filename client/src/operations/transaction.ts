@@ -6,6 +6,7 @@
 import { type Acl, isSequential, parentOf } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
 import type { Write } from '../resend/lost-writes.ts';
+import { findMeant, isMeant } from '../resend/meant-znodes.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkAcl, checkNewData, checkTtl, checkVersion, toBytes, toOwnBytes } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller, ON_UNANSWERED } from '../zookeeper/call.ts';
@@ -126,10 +127,12 @@ export async function runTransaction(
       multi[index] = { ...operation, data: await scope.compression.provider.compress(path, toBytes(operation.data)) };
     });
   }
+  const hasMeant = ops.some(isMeant);
   const write: Write<never> = {
     name: 'a transaction',
     path: undefined,
     look: (evidence) => {
+      if (hasMeant) return findMeant(evidence, ops, multi);
       evidence.noteCreates(multi);
       return findMissing(evidence, multi);
     },
@@ -139,7 +142,8 @@ export async function runTransaction(
     // Only now, because the caller may change its list and its buffers during a wait.
     for (const compress of compressing) await compress();
     const results = await scope.call(
-      (zk, caller) => multiInNamespace(scope, zk, multi, caller, lookIfLost(zk, caller, write, options)),
+      (zk, caller) =>
+        multiInNamespace(scope, zk, multi, caller, lookIfLost(zk, caller, write, hasMeant ? {} : options)),
       options,
       bytesOfOperations(multi),
     );

@@ -1,6 +1,7 @@
 /** A transaction for recipes, which have to know what became of it. They never guess that, and never count operations. */
 
-import { isZooKeeperError, type ZooKeeperError } from '../errors.ts';
+import { isZooKeeperError, NoNodeError, type ZooKeeperError } from '../errors.ts';
+import { isGone } from '../resend/meant-znodes.ts';
 import { ANY_VERSION } from '../zookeeper/counters.ts';
 import type { MultiResult } from '../zookeeper/multi.ts';
 import { FATE, newFate } from './call-fate.ts';
@@ -38,6 +39,7 @@ export async function tryTransaction(
   ops: readonly TransactionOp[],
   { signal, timeoutMs }: OperationOptions = {},
 ): Promise<TransactionOutcome> {
+  if (ops.some(isGone)) return refuseGone(ops);
   const fate = newFate();
   const steps = ops.some(needsTwoSteps) ? ops.flatMap(toSteps) : ops;
   /** For each step, the caller's operation. */
@@ -53,10 +55,16 @@ export async function tryTransaction(
     return { kind: 'applied', results, resultOf };
   } catch (error) {
     if (!isZooKeeperError(error)) throw error;
+    if (ops.some(isGone)) return refuseGone(ops);
     const op = owners[error.operationCodes?.findIndex((code) => code !== 'OK') ?? -1];
     if (op === undefined) throw error;
     return { kind: 'refused', op, code: error.code, error, wasResent: fate.wasResent };
   }
+}
+
+function refuseGone(ops: readonly TransactionOp[]): RefusedTransaction {
+  const op = ops.find(isGone) as TransactionOp;
+  return { kind: 'refused', op, code: 'NO_NODE', error: new NoNodeError(op.path), wasResent: true };
 }
 
 /** The writes and deletes whose version -1 was read, and does not stand for any. */

@@ -7,7 +7,7 @@
  * ended counts as a return.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { isPromise, onAbort } from 'zookeeper-client-ts/internal';
+import { inOwnContext, isPromise, onAbort } from 'zookeeper-client-ts/internal';
 
 /**
  * An RxJS Observable, as far as the compiler needs it to find the type of the values.
@@ -49,10 +49,14 @@ type Outcome =
  * @param owner its signal is read only for an Observable: a signal is costly, and work that has read it may have heard it
  * @throws InvalidArgumentError if the work gives a generator, whose body would run after the work's end, or never
  */
-export async function runWork<T>(
-  work: () => Returned<T>,
-  owner: { readonly signal: AbortSignal } | undefined,
-): Promise<T> {
+export const runWork = <T>(work: () => Returned<T>, owner: Owner | undefined): Promise<T> =>
+  inOwnContext(() => awaitWork(work, owner));
+
+interface Owner {
+  readonly signal: AbortSignal;
+}
+
+async function awaitWork<T>(work: () => Returned<T>, owner: Owner | undefined): Promise<T> {
   const returned = work();
   // A Subject may emit in the very next microtask.
   const result = isObservable(returned) ? returned : await returned;

@@ -2,13 +2,12 @@
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../call/recipe-arguments.ts';
-import { RETRY_PAUSE_MS_MAX } from '../work/failure-policy.ts';
+import { DEFAULT_RETRY_MS, RETRY_PAUSE_MS_MAX } from '../work/failure-policy.ts';
 import type { Delivery, SourceOptions } from './consumer/delivery.ts';
 import type { AttemptLimit } from './item/attempts.ts';
 
 const ATTEMPTS_MAX = 2 ** 31 - 1;
 const CONCURRENCY_MAX = 10_000;
-const RETRY_PAUSE_MS = 1_000;
 const AT_LEAST_ONE = { min: 1, max: Number.MAX_SAFE_INTEGER };
 
 /** How to consume. */
@@ -32,29 +31,23 @@ export interface ConsumeOptions {
    */
   readonly prefetch?: number | undefined;
   /**
-   * The most attempts per message, across all consumers. An attempt fails when the callback throws, `requeue()` is
-   * called, or a loop ends without settling the message.
+   * The most attempts per message, across all consumers. An attempt fails when the callback throws, or `requeue()` is
+   * called. After the last one, the message goes to `errorPath`, which this option needs. By default there is no limit.
    *
-   * The message keeps its place and waits for `retryPauseMs`, doubled each time. After the last attempt it goes
-   * to `errorPath`. Interruptions and `held.release()` do not count. By default there is no limit.
-   *
-   * It needs `errorPath`. The count survives crashes and restarts, and a crash is not a failed attempt. With
-   * `at-most-once`, the failed message does not keep its place. Our consumers without the option also wait for the
-   * pause; Curator's don't. If the message then fails in one of ours, it goes to the end of the queue, where its count
-   * starts again.
+   * The count survives crashes and restarts. A crash, an interruption and a message that is left unsettled don't count.
    */
   readonly maxAttempts?: number | undefined;
   /**
-   * With `maxAttempts`, the pause after the first failed attempt: 1,000 by default, by the servers' clock. No pause exceeds
-   * an hour.
+   * The pause of a message after its first failed attempt: 1,000 by default, by the servers' clock. It doubles each time, up to
+   * an hour. Other messages run meanwhile. Java's consumers don't wait for it.
    */
   readonly retryPauseMs?: number | undefined;
   /**
    * A message goes to `errorPath` when this many consumers have crashed or lost their session while they held it. After
    * a crash it is its consumer's only message, and only the crash of such a run can be its last. Costs a write for each
-   * item, and needs `at-least-once`. By default there is no limit.
+   * item, and needs `at-least-once`. By default there is no limit, and a message that keeps crashing waits longer each time.
    *
-   * - A crash is any end of the session, so also a long freeze, or `client.close()` without `queue.close()`. It counts
+   * - A crash is any end of the session, so also a long freeze. It counts
    *   for prefetched items too. The queue emits `error` when it moves the message.
    * - Before a run alone, the consumer waits until its other messages are settled. So don't use the option in a loop
    *   that collects several messages before it settles them.
@@ -103,19 +96,18 @@ export const checkConsumeOptions = (options: ConsumeOptions): void =>
 export function toLoopOptions(options: OnMessageOptions, errorPath: string | undefined) {
   checkOptions('onMessage(consumer, options)', options, ON_MESSAGE_OPTIONS);
   const { errorMode = 'requeue', concurrency = 1, prefetch = 1, signal, ...rest } = options;
-  const hasLimit = options.maxAttempts !== undefined;
   if (!['requeue', 'delete', 'reject'].includes(errorMode))
     throw new InvalidArgumentError('errorMode', `${String(errorMode)} is not requeue, delete or reject`);
   if (errorMode === 'reject' && errorPath === undefined)
     throw new InvalidArgumentError('errorMode', 'the queue has no errorPath for what is rejected');
-  if (errorMode !== 'requeue' && hasLimit)
+  if (errorMode !== 'requeue' && options.maxAttempts !== undefined)
     throw new InvalidArgumentError('maxAttempts', `with errorMode ${errorMode} there is one attempt`);
   checkWhole('concurrency', concurrency, { min: 1, max: CONCURRENCY_MAX });
   checkWhole('prefetch', prefetch, AT_LEAST_ONE);
   return {
     errorMode,
     concurrency,
-    hasLimit,
+
     signal,
     consuming: { ...rest, prefetch: Math.max(prefetch, concurrency) },
   };
@@ -140,16 +132,13 @@ function checkMaxCrashes(maxCrashes: number, delivery: Delivery, errorPath: stri
 }
 
 function limitOf(
-  { maxAttempts, retryPauseMs }: ConsumeOptions,
+  { maxAttempts, retryPauseMs = DEFAULT_RETRY_MS }: ConsumeOptions,
   errorPath: string | undefined,
-): AttemptLimit | undefined {
-  if (maxAttempts === undefined) {
-    if (retryPauseMs === undefined) return undefined;
-    throw new InvalidArgumentError('retryPauseMs', 'is for a queue with maxAttempts');
-  }
+): AttemptLimit {
+  checkWhole('retryPauseMs', retryPauseMs, { min: 0, max: RETRY_PAUSE_MS_MAX });
+  if (maxAttempts === undefined) return { maxAttempts: Number.POSITIVE_INFINITY, retryPauseMs };
   checkWhole('maxAttempts', maxAttempts, { min: 1, max: ATTEMPTS_MAX });
-  if (retryPauseMs !== undefined) checkWhole('retryPauseMs', retryPauseMs, { min: 0, max: RETRY_PAUSE_MS_MAX });
   if (errorPath === undefined)
     throw new InvalidArgumentError('maxAttempts', 'the queue has no errorPath for messages that use up their attempts');
-  return { maxAttempts, retryPauseMs: retryPauseMs ?? RETRY_PAUSE_MS };
+  return { maxAttempts, retryPauseMs };
 }

@@ -10,8 +10,6 @@ export type Pauses = StoredPauses | ((attempt: number, error: unknown) => number
 export interface JobPolicy extends Omit<FailurePolicy, 'retryPauseMs'> {
   readonly retryPauseMs: Pauses;
   readonly jitter: number;
-  /** The attempts of a job that loops leave unsettled. Infinite unless the program has given a limit. */
-  readonly attemptsIfLeft: number;
 }
 
 /** What a job has of its own. JSON has no infinity, so the largest safe integer stands for it. */
@@ -80,7 +78,6 @@ export function policyOf(worker: JobPolicy, stored: OwnPolicy | undefined): JobP
   const own = fromOwnPolicy(toOwnPolicy(stored));
   return {
     attempts: own.attempts ?? worker.attempts,
-    attemptsIfLeft: own.attempts ?? worker.attemptsIfLeft,
     retryPauseMs: own.retryPauseMs ?? worker.retryPauseMs,
     jitter: own.jitter ?? worker.jitter,
     timeoutMs: own.timeLimitMs ?? worker.timeoutMs,

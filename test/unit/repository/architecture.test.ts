@@ -81,8 +81,6 @@ const machine = [
   /^protocol\/src\/failed-output\.ts$/,
   // The heap's limit. A simulation gets a fixed one.
   /^client\/src\/heap\.ts$/,
-  // nextTick: the end of the present event. It depends on no time.
-  /^client\/src\/events\/turn-end\.ts$/,
   // Kerberos libraries are asynchronous, and nonces must be unpredictable.
   /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/login-options)\.ts$/,
   // createRequire: a bundle looks for a Prometheus package beside the program.

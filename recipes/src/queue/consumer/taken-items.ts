@@ -2,7 +2,7 @@
 import type { Clock } from 'zookeeper-client-ts';
 import type { LimitedCalls } from '../../call/limited-call.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
-import type { Leavable, Leaving } from '../../work/left-items.ts';
+import type { Leavable } from '../../work/left-items.ts';
 import type { Place, Taken } from '../../work/supply.ts';
 import { type QueueMessage, type Settlement, ZnodeInHand } from '../item/message.ts';
 import { type Claim, type Claims, REMOVED } from '../view/claims.ts';
@@ -23,11 +23,7 @@ export class LockedItem<T> implements Taken<QueueMessage<T>>, Leavable {
   readonly held: Ownership;
   readonly ended: Promise<void>;
   readonly leavable: Leavable = this;
-  readonly hasLimit: boolean;
-  readonly trials: number;
   readonly peeks: number;
-  onSettled: (() => void) | undefined;
-  onFailure: (() => void) | undefined;
   readonly #scope: TakenScope;
   readonly #lock: HeldLock;
   readonly #znode: ZnodeInHand<T>;
@@ -53,20 +49,16 @@ export class LockedItem<T> implements Taken<QueueMessage<T>>, Leavable {
     };
     this.#scope = scope;
     const { path, items, failed } = won;
-    const onProgress = () => this.onSettled?.();
-    const onFailure = () => this.onFailure?.();
-    const callbacks = { settle, onProgress, onFailure, handedOut: () => this.#handedOut };
-    this.#znode = new ZnodeInHand({ path, items, failed, held, hasErrorPath, calls, ...callbacks });
+    const handedOut = () => this.#handedOut;
+    this.#znode = new ZnodeInHand({ path, items, failed, held, hasErrorPath, calls, settle, handedOut });
     this.#lock = lock;
-    this.hasLimit = lock.hasLimit;
-    this.trials = lock.trials;
     this.peeks = lock.peeks;
     this.messages = this.#znode.messages;
     this.held = held;
     this.ended = lock.ended.then((end) => claims.release(claim, end));
-    lock.onRelease = (leftAs) => {
+    lock.onRelease = () => {
       place.mark('returning');
-      return leftAs === 'attempt' ? this.#znode.requeuing(this.#handedOut) : this.#znode.progress;
+      return this.#znode.progress;
     };
   }
 
@@ -74,8 +66,8 @@ export class LockedItem<T> implements Taken<QueueMessage<T>>, Leavable {
     return this.#handedOut - this.#znode.settled;
   }
 
-  leave(as: Leaving): void {
-    this.#lock.leave(as);
+  leave(): void {
+    this.#lock.leave();
   }
 
   onHandOut(index: number): void {

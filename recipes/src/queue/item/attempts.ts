@@ -1,7 +1,6 @@
 /**
  * The limit and the pauses for retries of failed messages. The znode stores the count of failures after its items
- * (`item-format.ts`). So all consumers with a limit share the count, and it survives crashes. Curator's consumers
- * ignore it.
+ * (`item-format.ts`). So all consumers share the count, and it survives crashes. Curator's consumers ignore it.
  */
 import { RETRY_PAUSE_MS_MAX, retryPauseAfter } from '../../work/failure-policy.ts';
 import type { Settlement } from './message.ts';
@@ -17,6 +16,7 @@ export interface Attempts {
 export const NO_ATTEMPTS: Attempts = { failed: 0, retryAt: 0 };
 
 export interface AttemptLimit {
+  /** May be infinite. */
   readonly maxAttempts: number;
   /** The pause after the first attempt. It doubles after each further attempt. */
   readonly retryPauseMs: number;
@@ -37,14 +37,14 @@ export function pauseLeftMs(
   return Math.max(Math.min(retryAt, writtenAt + RETRY_PAUSE_MS_MAX) - now, 0);
 }
 
-/** Applies the attempt limit to a settlement. With a limit, a requeue counts as a failed attempt. */
+/** Applies the attempt limit to a settlement. A requeue counts as a failed attempt. */
 export function countAttempt(
   settlement: Settlement,
-  { before, limit, now }: { readonly before: Attempts; readonly limit: AttemptLimit | undefined; readonly now: number },
+  { before, limit, now }: { readonly before: Attempts; readonly limit: AttemptLimit; readonly now: number },
 ): Settlement & { readonly attempts: Attempts } {
   const { requeued, rejected, isUntried } = settlement;
   if (isUntried) return { ...settlement, attempts: before };
-  if (limit === undefined || requeued.length === 0) return { requeued, rejected, attempts: NO_ATTEMPTS };
+  if (requeued.length === 0) return { requeued, rejected, attempts: NO_ATTEMPTS };
   const failed = before.failed + 1;
   if (failed >= limit.maxAttempts) return { requeued: [], rejected: [...rejected, ...requeued], attempts: NO_ATTEMPTS };
   const pauseMs = retryPauseAfter(failed, limit.retryPauseMs);

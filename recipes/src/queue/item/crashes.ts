@@ -1,9 +1,10 @@
 /**
- * The limit of crashes. A crashed consumer can't record anything. So a consumer with a limit notes in the item that a
- * run has begun, and removes that note when it settles or releases the item. The next consumer counts a note that is left.
+ * The count of crashes. A crashed consumer can't record anything. So a consumer notes in the item that a run has begun, and
+ * removes that note when it settles or releases the item. The next consumer counts a note that is left. With a limit, each
+ * run is noted. Without one, `consumer/first-locks.ts` finds the items that need it.
  *
- * What must always hold: an item that has crashed runs alone in its consumer, and only the crash of such a run can be its
- * last. So the items that were merely held together with the cause are not given up.
+ * What must always hold, with a limit: an item that has crashed runs alone in its consumer, and only the crash of such a run
+ * can be its last. So the items that were merely held together with the cause are not given up.
  */
 
 export interface Crashes {

@@ -7,8 +7,9 @@
  *     ( 03  failed: int32  retryAt: int64 )?   ours: `Attempts`
  *     ( 04  length: int32  id: UTF-8 )?        ours: see `stored-ids.ts`
  *     ( 05  count: int32  run: int8 )?         ours: `Crashes`; the run is 0 for none, 1 shared, 2 alone.
- *                                              Without a run, 2 + `trials` + 8 × `peeks` stands there.
+ *                                              Without a run, 2 + 8 × `peeks` stands there. A remainder counts as more peeks.
  *     ( 06  peeks: int8 )?                     ours, if it is the only note
+ *     ( 07  putAt: int64 )?                    ours, if the messages come from an earlier znode
  *
  * One item `hey` is `00 01 00 01 01 00 00 00 03 68 65 79 02`. All numbers are big-endian.
  */
@@ -22,14 +23,17 @@ const ATTEMPTS = 3;
 const ID = 4;
 const CRASHES = 5;
 const PEEKS = 6;
+const PUT_AT = 7;
 const ITEM_HEADER_BYTES = 5;
 const ATTEMPTS_BYTES = 13;
 const CRASHES_BYTES = 6;
 const PEEKS_BYTES = 2;
+const PUT_AT_BYTES = 9;
 const RUNS = ['none', 'shared', 'alone'] as const;
 const LAST_RUN = RUNS.length - 1;
-/** An item has fewer trials than this. */
 const PEEK_UNIT = 8;
+/** No more fit into a byte, and the pause has stopped growing. */
+const PEEKS_MAX = 31;
 
 /** What we store after the end, where Curator does not look. */
 export interface ItemNotes {
@@ -37,26 +41,27 @@ export interface ItemNotes {
   readonly id: string | undefined;
   readonly crashes: Crashes;
   /** See `work/left-items.ts`. */
-  readonly trials?: number | undefined;
-  /** Only the free exits under a limit. */
   readonly peeks?: number | undefined;
+  /** The `ctime` of the messages' first znode. */
+  readonly putAt?: number | undefined;
 }
 
 export const NO_NOTES: ItemNotes = { attempts: NO_ATTEMPTS, id: undefined, crashes: NO_CRASHES };
 
 /** The data of a znode that holds these items. */
 export function encodeItems(payloads: readonly Uint8Array[], notes: Partial<ItemNotes> = NO_NOTES): Uint8Array {
-  const { attempts = NO_ATTEMPTS, crashes = NO_CRASHES, trials = 0, peeks = 0 } = notes;
-  const hasOthers = attempts.failed + crashes.count + trials > 0 || crashes.run !== 'none' || notes.id !== undefined;
+  const { attempts = NO_ATTEMPTS, crashes = NO_CRASHES, putAt } = notes;
+  const peeks = Math.min(notes.peeks ?? 0, PEEKS_MAX);
+  const hasOthers = attempts.failed + crashes.count > 0 || crashes.run !== 'none' || (notes.id ?? putAt) !== undefined;
   if (peeks > 0 && !hasOthers) return Buffer.concat([encodeItems(payloads), Uint8Array.of(PEEKS, peeks)]);
   const id = notes.id === undefined ? undefined : Buffer.from(notes.id);
-  const exits = trials + PEEK_UNIT * peeks;
-  const run = crashes.run === 'none' && exits > 0 ? LAST_RUN + exits : RUNS.indexOf(crashes.run);
+  const run = crashes.run === 'none' && peeks > 0 ? LAST_RUN + PEEK_UNIT * peeks : RUNS.indexOf(crashes.run);
   const hasCrashes = crashes.count > 0 || run > 0;
   const attemptsAt = payloads.reduce((sum, { length }) => sum + ITEM_HEADER_BYTES + length, 5);
   const idAt = attemptsAt + (attempts.failed > 0 ? ATTEMPTS_BYTES : 0);
   const crashesAt = idAt + (id === undefined ? 0 : ITEM_HEADER_BYTES + id.length);
-  const data = new Uint8Array(crashesAt + (hasCrashes ? CRASHES_BYTES : 0));
+  const putAtAt = crashesAt + (hasCrashes ? CRASHES_BYTES : 0);
+  const data = new Uint8Array(putAtAt + (putAt === undefined ? 0 : PUT_AT_BYTES));
   const view = new DataView(data.buffer);
   view.setInt32(0, VERSION);
   let offset = 4;
@@ -82,6 +87,10 @@ export function encodeItems(payloads: readonly Uint8Array[], notes: Partial<Item
     view.setInt32(crashesAt + 1, crashes.count);
     view.setUint8(crashesAt + 5, run);
   }
+  if (putAt !== undefined) {
+    view.setUint8(putAtAt, PUT_AT);
+    view.setBigInt64(putAtAt + 1, BigInt(putAt));
+  }
   return data;
 }
 
@@ -101,7 +110,7 @@ export function decodeNotes(data: Uint8Array): ItemNotes {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   const isNext = (tag: number, size: number) => bytes[at] === tag && at + size <= bytes.length;
   if (bytes[at] === PEEKS && at + PEEKS_BYTES === bytes.length) return { ...NO_NOTES, peeks: bytes[at + 1] };
-  let { attempts, id, crashes, trials, peeks } = NO_NOTES;
+  let { attempts, id, crashes, peeks, putAt } = NO_NOTES;
   if (isNext(ATTEMPTS, ATTEMPTS_BYTES) && bytes.readInt32BE(at + 1) > 0) {
     attempts = { failed: bytes.readInt32BE(at + 1), retryAt: Number(bytes.readBigInt64BE(at + 5)) };
     at += ATTEMPTS_BYTES;
@@ -115,11 +124,14 @@ export function decodeNotes(data: Uint8Array): ItemNotes {
     const run = bytes.readUInt8(at + 5);
     crashes = { count: bytes.readInt32BE(at + 1), run: RUNS[run] ?? 'none' };
     const exits = Math.max(run - LAST_RUN, 0);
-    trials = exits % PEEK_UNIT || undefined;
-    peeks = Math.floor(exits / PEEK_UNIT) || undefined;
+    peeks = Math.floor(exits / PEEK_UNIT) + (exits % PEEK_UNIT) || undefined;
     at += CRASHES_BYTES;
   }
-  return at === bytes.length ? { attempts, id, crashes, trials, peeks } : NO_NOTES;
+  if (isNext(PUT_AT, PUT_AT_BYTES)) {
+    putAt = Number(bytes.readBigInt64BE(at + 1));
+    at += PUT_AT_BYTES;
+  }
+  return at === bytes.length ? { attempts, id, crashes, peeks, putAt } : NO_NOTES;
 }
 
 function decode(data: Uint8Array): { readonly payloads: Uint8Array[]; readonly end: number } {

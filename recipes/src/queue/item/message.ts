@@ -34,9 +34,9 @@ export interface QueueMessage<T> {
    */
   ack(options?: CallLimit): Promise<void>;
   /**
-   * Moves the message to a new znode at the end of the queue, with the same priority or due time. Resolves and rejects
-   * like {@link ack}. With `maxAttempts` it counts a failed attempt instead: the message keeps its place and returns
-   * after a pause, or goes to `errorPath`. If you have read `held.signal` and it has fired, it only gives the message back.
+   * Counts a failed attempt. The message returns after a pause, which doubles each time, and the others run meanwhile. After
+   * `maxAttempts` it goes to `errorPath`. Resolves and rejects like {@link ack}. If you have read `held.signal` and it has
+   * fired, it only gives the message back.
    */
   requeue(options?: CallLimit): Promise<void>;
   /**
@@ -78,10 +78,6 @@ export interface ZnodeInHandOptions<T> {
   readonly handedOut?: (() => number) | undefined;
   /** Without it, the messages ignore limits. */
   readonly calls?: LimitedCalls | undefined;
-  /** Called when a message is settled, and others are not. */
-  readonly onProgress?: (() => void) | undefined;
-  /** Called when a message is requeued or rejected. */
-  readonly onFailure?: (() => void) | undefined;
   /** Called when all messages are settled. After a failure, settling a message calls it again. */
   readonly settle: (settlement: Settlement) => Promise<void>;
 }
@@ -130,13 +126,6 @@ export class ZnodeInHand<T> {
     return this.#verdicts.size;
   }
 
-  /** The verdicts so far, as if the unsettled ones among the first `count` messages were requeued. */
-  requeuing(count: number): Settlement {
-    const { requeued, rejected, kept = [] } = this.#settlement();
-    const unsettled = count - this.settled;
-    return { requeued: [...requeued, ...kept.slice(0, unsettled)], rejected, kept: kept.slice(unsettled) };
-  }
-
   /** Only the first `count` messages were delivered. Returns whether some of those are still to be settled. */
   expectOnly(count: number): boolean {
     this.#expected = count;
@@ -164,8 +153,7 @@ export class ZnodeInHand<T> {
       return;
     }
     this.#verdicts.set(index, verdict);
-    if (verdict !== 'ack') this.#options.onFailure?.();
-    if (this.#verdicts.size < this.#expected) return this.#options.onProgress?.();
+    if (this.#verdicts.size < this.#expected) return;
     this.#settling ??= settle(this.#settlement());
     try {
       await this.#settling;

@@ -13,6 +13,7 @@ export class QueueIndex {
   readonly #claims = new Map<ItemName, object>();
   /** The claims that wait for a retry. The array is their owner. Sorted, the next one last. */
   readonly #postponed: { readonly item: ItemName; readonly resumeAt: number }[] = [];
+  readonly #everHeld = new WeakSet<ItemName>();
   /** Sorted, the next one last. */
   #free: ItemName[] = [];
 
@@ -30,6 +31,11 @@ export class QueueIndex {
 
   isLocked(name: string): boolean {
     return this.#locks.has(name);
+  }
+
+  /** Whether the item has been locked or claimed, and has come free again. */
+  wasHeld(item: ItemName): boolean {
+    return this.#everHeld.has(item);
   }
 
   withLabel(label: string): ItemName[] {
@@ -52,6 +58,7 @@ export class QueueIndex {
       if (now === undefined || now.czxid !== item.czxid) this.#forget(item);
     }
     for (const item of items) this.#remember(item);
+    for (const name of this.#locks) this.#noteHeld(name);
     this.#locks = new Set(locks);
     this.#free = [...this.#items.values()].filter((item) => this.#isFree(item)).sort((a, b) => compare(b, a));
   }
@@ -69,7 +76,7 @@ export class QueueIndex {
 
   setLocked(name: string, isLocked: boolean): void {
     if (isLocked) this.#locks.add(name);
-    else this.#locks.delete(name);
+    else if (this.#locks.delete(name)) this.#noteHeld(name);
     const item = this.#items.get(name);
     if (item !== undefined) this.#place(item);
   }
@@ -83,6 +90,7 @@ export class QueueIndex {
   release(item: ItemName, owner: object): boolean {
     if (this.#claims.get(item) !== owner) return false;
     this.#claims.delete(item);
+    this.#noteHeld(item.name);
     this.#place(item);
     return true;
   }
@@ -108,6 +116,11 @@ export class QueueIndex {
       this.#postponed.pop();
       this.release(next.item, this.#postponed);
     }
+  }
+
+  #noteHeld(name: string): void {
+    const item = this.#items.get(name);
+    if (item !== undefined) this.#everHeld.add(item);
   }
 
   /** Returns whether the item is new. */
