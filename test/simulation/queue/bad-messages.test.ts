@@ -1,5 +1,6 @@
-/** The pauses after a callback has thrown, without `maxAttempts`: who waits for them, and how often the callback is called. */
+/** The pauses after a callback has thrown: who waits for them, and how often the callback is called. */
 import { describe, expect, it } from 'vitest';
+import { READ_ACL } from 'zookeeper-client-ts';
 import {
   DistributedDelayQueue,
   DistributedIdQueue,
@@ -55,82 +56,105 @@ async function consuming({
 const named = (prefix: string, count: number): string[] => numbers(count).map((number) => `${prefix} ${number}`);
 
 describe('good messages', () => {
-  it.each([
-    ['priority', 'one bad one', 3_000, ['bad']],
-    ['delay', 'one bad one', 3_000, ['bad']],
-    ['plain', 'ten bad ones', 10_000, named('bad', 10)],
-    ['id', 'ten bad ones', 10_000, named('bad', 10)],
-    ['plain', 'ten equal bad ones', 10_000, Array(10).fill('bad')],
-  ] as const)('of a %s queue wait behind %s for less than %i ms', async (kind, _, withinMs, bad) => {
-    const { run, done } = await consuming({ kind, values: [...bad, ...named('good', 40)] });
-    await run.runFor(withinMs);
-    expect(done().map(({ value }) => value)).toEqual(named('good', 40));
-    expect(left(run)).toMatchObject({ items: bad.length, errors: 0 });
+  it.each(Object.keys(KINDS))('of a %s queue do not wait behind a hundred bad ones', async (kind) => {
+    for (const delivery of [undefined, 'at-most-once']) {
+      const values = [...named('bad', 50), ...Array(50).fill('bad'), ...named('good', 40)];
+      const { run, done } = await consuming({ kind, values, delivery });
+      await run.runFor(3_000);
+      expect(done().map(({ value }) => value)).toEqual(named('good', 40));
+      await run.runUntil(() => left(run).items === 100, 100);
+      expect(left(run)).toMatchObject({ items: 100, errors: 0 });
+    }
   });
 
-  it.each([
-    ['different', named('bad', 3)],
-    ['equal', Array(3).fill('bad')],
-  ])('overtake three %s bad ones that share the first priority', async (_, bad) => {
-    const rankOf = (at: number) => Number(at >= bad.length);
-    const { run, done } = await consuming({ kind: 'priority', values: [...bad, ...named('good', 40)], rankOf });
-    await run.runFor(20_000);
+  it('overtake bad ones that share the first priority', async () => {
+    const rankOf = (at: number) => Number(at >= 3);
+    const { run, done } = await consuming({
+      kind: 'priority',
+      values: [...named('bad', 3), ...named('good', 40)],
+      rankOf,
+    });
+    await run.runFor(900);
     expect(done()).toHaveLength(40);
   });
 
-  it('wait for a second at most beside a message that has failed for minutes', async () => {
-    const { run, queue, calls, done } = await consuming({ kind: 'priority', values: ['bad'] });
+  it('do not wait beside a message that has failed for minutes', async () => {
+    const { run, queue, done } = await consuming({ kind: 'priority', values: ['bad'] });
     await run.runFor(120_000);
-    for (let count = 1; count <= 100; count++) {
+    for (let count = 1; count <= 20; count++) {
       await run.perform(() => queue.put('good', 1));
-      await run.runUntil(() => done().length === count, 1_100);
+      await run.runUntil(() => done().length === count, 50);
       expect(done()).toHaveLength(count);
       await run.runFor(700);
     }
-    const bad = calls.filter(({ hasFailed }) => hasFailed).map(({ ms }) => ms);
-    const pauses = bad.slice(1).map((ms, at) => Math.floor(Math.round(ms - bad[at]) / 100) * 100);
-    expect(pauses.slice(0, 11)).toEqual([100, 200, 400, 800, 1600, 3200, 6400, 12_800, 25_600, 30_000, 30_000]);
   });
 
-  it.each(['priority', 'delay'] as const)('of a %s queue stay behind one that fails four times', async (kind) => {
-    const fails = (value: string, ms: number) => value === '0' && ms < 1_400;
-    // In a shorter queue, the consumer first takes the others of its list.
-    const { run, calls } = await consuming({ kind, values: numbers(40), fails });
+  it('that are equal to a failing one do not share its pause', async () => {
+    let count = 0;
+    const { run, done } = await consuming({
+      kind: 'plain',
+      values: Array(50).fill('tick'),
+      fails: () => count++ === 0,
+    });
+    await run.runFor(900);
+    expect(done()).toHaveLength(49);
+  });
+
+  it('pass a bad one whose attempt the consumer has no right to store', async () => {
+    const run = await connected();
+    const { queue, errors } = newQueue(run.client);
+    await run.perform(async () => {
+      await Promise.all(['bad', 'a', 'b'].map((value) => queue.put(value)));
+      await run.client.setACL('/queue/queue-0000000000', READ_ACL);
+    });
+    const calls: string[] = [];
+    queue.onMessage((value) => calls.push(value) && value === 'bad' && Promise.reject(new Error('bad')));
+    await run.runFor(40_000);
+    expect(calls).toEqual(['bad', 'a', 'b', 'bad']);
+    expect(errors).toContainEqual(expect.objectContaining({ code: 'NO_AUTH' }));
+  });
+});
+
+describe.each([{}, { delivery: 'at-most-once' }] as const)('with %j', (options) => {
+  it('the pause doubles from a second, without a limit of attempts', async () => {
+    const { run, calls } = await consuming({ kind: 'plain', values: ['bad'], concurrency: 10, ...options });
+    await run.runFor(100_000);
+    await run.runFor(30_000);
+    const pauses = calls.slice(1).map(({ ms }, at) => Math.floor((ms - calls[at].ms) / 1000));
+    expect([pauses, left(run)]).toEqual([[1, 2, 4, 8, 16, 32, 64], { items: 1, locks: 0, errors: 0 }]);
+  });
+
+  it('the age of the backlog counts from the first put', async () => {
+    const { run, queue } = await consuming({ kind: 'plain', values: named('bad', 3), ...options });
+    const putAt = run.client.clock.wallTime();
+    await run.runFor(70_000);
+    const { waiting, oldestAt } = await run.perform(() => queue.backlog());
+    expect([waiting, Math.abs(oldestAt - putAt) < 100]).toEqual([3, true]);
+  });
+
+  it('an outage of a minute costs six calls for each message, and loses none', async () => {
+    const fails = (_: string, ms: number) => ms < 60_000;
+    const { run, calls, done } = await consuming({ kind: 'plain', values: numbers(100), fails, ...options });
+    await run.runFor(60_000);
+    expect(calls).toHaveLength(600);
+    await run.runFor(10_000);
+    expect(done()).toHaveLength(100);
+  });
+
+  it('another client waits for the same pause', async () => {
+    const { run, queue } = await consuming({ kind: 'plain', values: ['bad'], ...options });
+    await run.runFor(40_000);
+    await run.perform(() => queue.close());
+    const got: string[] = [];
+    await run.performElsewhere(() => void newQueue(run.other).queue.onMessage((value) => got.push(value), options));
+    await run.runFor(22_000);
+    expect(got).toEqual([]);
     await run.runFor(2_000);
-    expect(calls.map(({ value }) => value)).toEqual(['0', '0', '0', '0', ...numbers(40)]);
-  });
-
-  it('that are equal all go on at once after many have failed together', async () => {
-    const fails = (_: string, ms: number) => ms < 90;
-    const { run, done } = await consuming({ kind: 'plain', values: Array(50).fill('tick'), fails, concurrency: 10 });
-    await run.runFor(1_000);
-    expect(done()).toHaveLength(50);
+    expect(got).toEqual(['bad']);
   });
 });
 
-it('a short outage causes no long pause, although idle lanes try the message again at once', async () => {
-  const { run, done } = await consuming({ kind: 'plain', values: ['0'], fails: (_, ms) => ms < 90, concurrency: 10 });
-  await run.runFor(300);
-  expect(done()).toHaveLength(1);
-});
-
-it('equal messages of which every second fails keep flowing', async () => {
-  let count = 0;
-  const { run, queue, done } = await consuming({
-    kind: 'plain',
-    values: [],
-    fails: () => count++ % 2 === 0,
-    concurrency: 10,
-  });
-  for (let put = 1; put <= 100; put++) {
-    await run.perform(() => Promise.all([queue.put('tick'), queue.put('tick')]));
-    await run.runFor(200);
-  }
-  await run.runFor(500);
-  expect(done()).toHaveLength(200);
-});
-
-it("ten workers write little more than each call's lock and requeue for one bad message", async () => {
+it('ten workers try a bad message as seldom as one, and each writes at most twice for a failure', async () => {
   const run = await connected();
   let calls = 0;
   const queues = (await moreClients(run, 10)).map((client) => newQueue(client).queue);
@@ -140,9 +164,10 @@ it("ten workers write little more than each call's lock and requeue for one bad 
   });
   await run.runFor(100_000);
   const [callsBefore, zxidBefore] = [calls, run.server.database.lastZxid];
-  await run.runFor(90_000);
-  expect(calls - callsBefore).toBeLessThanOrEqual(30);
-  expect(Number(run.server.database.lastZxid - zxidBefore)).toBeLessThan(4 * (calls - callsBefore));
+  await run.runFor(100_000);
+  await run.runFor(100_000);
+  expect([callsBefore, calls]).toEqual([7, 9]);
+  expect(Number(run.server.database.lastZxid - zxidBefore)).toBeLessThanOrEqual(2 * (2 * 10 + 10));
 });
 
 it('a backlog of good messages needs no further reads beside a message that pauses', async () => {
@@ -158,51 +183,24 @@ it('a backlog of good messages needs no further reads beside a message that paus
   expect(await requestsFor100()).toBeLessThan(atFirst + 20);
 });
 
-it('another client takes a message at once, although the one that has failed at it pauses', async () => {
-  const { run } = await consuming({ kind: 'plain', values: ['bad'] });
-  await run.runFor(60_000);
-  const got: string[] = [];
-  const healthy = new DistributedQueue(run.other, '/queue', { serializer: string });
-  await run.performElsewhere(() => void healthy.onMessage((value) => got.push(value)));
-  await run.runFor(100);
-  expect(got).toEqual(['bad']);
-});
-
-it.each([
-  [{}, 64],
-  [{ errorMode: 'delete' }, 10],
-  [{ errorMode: 'reject' }, 10],
-  [{ delivery: 'at-most-once' }, 10],
-] as const)('with %j, a callback that fails for a minute is called at most %i times', async (options, callsMax) => {
-  const fails = (_: string, ms: number) => ms < 60_000;
-  const { run, calls, done } = await consuming({ kind: 'plain', values: numbers(100), fails, ...options });
-  await run.runFor(60_000);
-  expect(calls.length).toBeLessThanOrEqual(callsMax);
-  const lost = 'errorMode' in options ? calls.length : 0;
-  await run.runFor(31_000);
-  expect(done()).toHaveLength(100 - lost);
-});
-
-it.each([
-  [0, 20],
-  [30_000, 0],
-])(
-  'after a wait of %i ms before each throw, %i items are left beside a rate limit that counts refused calls',
-  async (waitMs, items) => {
-    const run = await connected();
-    const { queue } = newQueue(run.client, { keepPaths: true });
-    const { clock } = run.client;
-    await run.perform(() => Promise.all(numbers(30).map((value) => queue.put(value))));
-    const calls: number[] = [];
-    await run.perform(() => {
-      queue.onMessage(async () => {
-        calls.push(clock.now());
-        if (calls.filter((at) => at > clock.now() - 20_000).length <= 10) return;
-        await new Promise((resolve) => clock.after(waitMs, resolve));
-        throw new Error('too many requests');
-      });
-    });
-    await run.runFor(100_000);
-    expect(left(run).items).toBe(items);
+it.each(['delete', 'reject'] as const)(
+  'with errorMode %s, an outage of a minute costs at most ten messages',
+  async (errorMode) => {
+    const fails = (_: string, ms: number) => ms < 60_000;
+    const { run, calls, done } = await consuming({ kind: 'plain', values: numbers(100), fails, errorMode });
+    await run.runFor(60_000);
+    const lost = calls.length;
+    expect(lost).toBeLessThanOrEqual(10);
+    await run.runFor(31_000);
+    expect(done()).toHaveLength(100 - lost);
   },
 );
+
+it('the queue runs empty beside a rate limit that counts refused calls', async () => {
+  const calls: number[] = [];
+  const fails = (_: string, ms: number) => calls.push(ms) > 0 && calls.filter((at) => at > ms - 20_000).length > 10;
+  const { run } = await consuming({ kind: 'plain', values: numbers(30), fails });
+  await run.runFor(100_000);
+  await run.runFor(40_000);
+  expect(left(run).items).toBe(0);
+});

@@ -1,19 +1,20 @@
-/** `maxCrashes`: a job that kills its workers reaches the error path, and no other job does. */
+/** A message that kills its consumers lets the others pass. With `maxCrashes` it reaches the error path, and no other one does. */
 import { expect, it } from 'vitest';
+import { EventType, READ_ACL } from 'zookeeper-client-ts';
 import type { OnMessageOptions } from 'zookeeper-recipes-ts';
 import { type ClientWorld, FORGOTTEN_MS } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
-import { consumerOf, drain, left, newQueue, next } from '../../support/recipes/queue.fixture.ts';
+import { consumerOf, drain, left, moreClients, newQueue, next, numbers } from '../../support/recipes/queue.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
 
 const errorPath = '/errors';
 
 /** Starts one consumer after the other. `poison` hangs, with all that runs beside it, until the session has expired. */
-async function runUntilEmpty(run: ClientWorld, options: OnMessageOptions) {
+async function runUntilEmpty(run: ClientWorld, options: OnMessageOptions, itemsAtEnd = 0) {
   const finished: string[] = [];
   const errors: unknown[] = [];
   let crashes = 0;
-  while (left(run).items > 0 && crashes < 10) {
+  while (left(run).items > itemsAtEnd && crashes < 10) {
     const worker = newQueue(run.client, { errorPath });
     let hasCrashed = false;
     worker.queue.onMessage(async (value) => {
@@ -21,7 +22,7 @@ async function runUntilEmpty(run: ClientWorld, options: OnMessageOptions) {
       await new Promise<void>((resolve) => run.client.clock.after(10, () => hasCrashed || resolve()));
       finished.push(value);
     }, options);
-    await run.runUntil(() => hasCrashed || left(run).items === 0, 5_000);
+    await run.runUntil(() => hasCrashed || left(run).items === itemsAtEnd, 20_000);
     errors.push(...worker.errors);
     if (!hasCrashed) break;
     crashes++;
@@ -56,6 +57,65 @@ it.each([
   expect(run.textAt('/errors/queue-0000000000')).toMatch(/poison.$/);
 });
 
+it.each([{}, { prefetch: 8 }, { concurrency: 8 }])(
+  'with %o, the others pass a message that crashes',
+  async (options) => {
+    const run = await connected();
+    const { queue } = newQueue(run.other);
+    await run.performElsewhere(() => Promise.all(['a', 'poison', 'b', 'c'].map((value) => queue.put(value))));
+    const { crashes, finished, errors } = await runUntilEmpty(run, options, 1);
+    expect([[...new Set(finished)], errors, left(run)]).toMatchObject([['a', 'b', 'c'], [], { items: 1, errors: 0 }]);
+    expect(crashes).toBeLessThanOrEqual(4);
+  },
+);
+
+it('a message that crashes waits longer each time, also in a fleet that has run for long', async () => {
+  const run = await connected();
+  const crashedAt: number[] = [];
+  const { queue } = newQueue(run.other);
+  const start = (client) =>
+    newQueue(client).queue.onMessage(async (value) => {
+      if (value !== 'poison') return;
+      crashedAt.push(run.world.nowMs);
+      await client.zookeeper.close();
+    });
+  for (const client of await moreClients(run, 12)) start(client);
+  await run.performElsewhere(() =>
+    Promise.all([...numbers(20), 'poison', ...numbers(20)].map((each) => queue.put(each))),
+  );
+  await run.runFor(100_000);
+  expect(crashedAt.length).toBeLessThanOrEqual(9);
+  expect(crashedAt.at(-1) - crashedAt.at(-2)).toBeGreaterThan(16_000);
+  expect(left(run).items).toBe(1);
+});
+
+it.each([1, 8])(
+  'with a prefetch of %i, healthy messages cost no write but lock and acknowledgement',
+  async (prefetch) => {
+    const run = await connected();
+    const { queue } = newQueue(run.client);
+    await run.perform(() => Promise.all(numbers(10).map((value) => queue.put(value))));
+    const written: string[] = [];
+    const onEvent = ({ type, path }) => void (type === EventType.NodeDataChanged && written.push(path));
+    await run.performElsewhere(() => run.other.addWatch('/queue', onEvent, { recursive: true }));
+    await run.perform(() => drain(consumerOf(queue, { prefetch }), 10));
+    await run.runFor(100);
+    expect([written, left(run).items]).toEqual([[], 0]);
+  },
+);
+
+it('a consumer that may only read an item gets it, also a second time', async () => {
+  const run = await connected();
+  const { queue, errors } = newQueue(run.client);
+  await run.perform(async () => {
+    await queue.put('a');
+    await run.client.setACL('/queue/queue-0000000000', READ_ACL);
+  });
+  const consumer = consumerOf(queue);
+  await run.perform(async () => (await next(consumer)).held?.release());
+  expect([await run.perform(() => drain(consumer, 1)), errors]).toEqual([['a'], []]);
+});
+
 it('a release, a failed attempt, an unused prefetch and a dropped connection are no crashes', async () => {
   const run = await connected();
   const { queue, errors } = newQueue(run.client, { errorPath });
@@ -66,7 +126,6 @@ it('a release, a failed attempt, an unused prefetch and a dropped connection are
   await run.perform(() => next(prefetching));
   await run.runFor(10);
   await run.perform(() => prefetching.return?.());
-  expect(errors.splice(0).map(String)).toEqual([expect.stringContaining('without settling')]);
   expect(run.textAt('/queue/queue-0000000001')).toBe(stored);
   const consumer = consumerOf(queue, options);
   await run.perform(async () => (await next(consumer)).held?.release());

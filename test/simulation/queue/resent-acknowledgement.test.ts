@@ -1,12 +1,9 @@
 /** An acknowledgement that is resent after a lost connection, beside a sweep of the queue or a close of the client. */
-import { expect, it } from 'vitest';
-import type { QueueMessage } from 'zookeeper-recipes-ts';
+import { describe, expect, it } from 'vitest';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
-import { consumerOf, left, newQueue, next } from '../../support/recipes/queue.fixture.ts';
+import { consumerOf, left, newQueue, next, numbers } from '../../support/recipes/queue.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
-
-const SWEEP_MS = 60_000;
 
 /** Deletes the queue as a sweep does, and puts `new` under the first name. */
 async function startAnew(run: ClientWorld) {
@@ -16,51 +13,71 @@ async function startAnew(run: ClientWorld) {
     await queue.put('new');
   });
   expect(run.childrenAt('/queue')).toEqual(['queue-0000000000']);
+  return queue;
 }
 
-const settlements = {
-  ack: (message: QueueMessage<string>) => message.ack(),
-  reject: (message: QueueMessage<string>) => message.reject(),
-};
-
-it.each(['ack', 'reject'] as const)('the resent %s succeeds beside a new item of the same name', async (how) => {
-  const faults: MessageFault[] = [];
-  const run = await connected({ faults });
-  const { queue, errors } = newQueue(run.client, { errorPath: '/errors' });
-  await run.performElsewhere(() => run.other.create('/errors'));
-  await run.perform(() => queue.put('old'));
-  const message = await run.perform(() => next(consumerOf(queue)));
-  await run.runFor(1_500);
+function loseNextReply(run: ClientWorld, faults: MessageFault[]) {
   faults.push({ message: run.wire.messages.reply + 1, direction: 'reply', kind: 'cut before' });
   run.wire.refuses = true;
-  const [settled] = await run.perform(() => [settlements[how](message).catch((error) => error)]);
-  await run.runUntil(() => left(run).items === 0, 1_000);
-  await startAnew(run);
-  run.wire.refuses = false;
-  expect(await run.perform(() => settled)).toBeUndefined();
-  await run.runFor(1_000);
-  expect([left(run).items, left(run).errors, errors]).toEqual([1, how === 'reject' ? 1 : 0, []]);
+}
+
+describe.each(['holds', 'has not taken'])('a new item of the same name, which another consumer %s,', (other) => {
+  it.each([
+    ['ack', 1],
+    ['reject', 1],
+    ['requeue', 1],
+    ['ack', 3],
+  ] as const)('outlasts a resent %s of %i messages, which succeeds', async (how, count) => {
+    const faults: MessageFault[] = [];
+    const run = await connected({ faults });
+    const { queue, errors } = newQueue(run.client, { errorPath: '/errors' });
+    await run.performElsewhere(() => run.other.create('/errors'));
+    await run.perform(() => Promise.all(numbers(count).map((value) => queue.put(value))));
+    const aborting = new AbortController();
+    const consumer = consumerOf(queue, { prefetch: count, signal: aborting.signal });
+    const messages = await run.perform(() => Promise.all(numbers(count).map(() => next(consumer))));
+    aborting.abort();
+    await run.runFor(1_500);
+    loseNextReply(run, faults);
+    const [settled] = await run.perform(() => [Promise.allSettled(messages.map((message) => message[how]()))]);
+    await run.runUntil(() => left(run).locks === 0, 1_000);
+    const others = await startAnew(run);
+    if (other === 'holds') await run.performElsewhere(() => next(consumerOf(others)));
+    const stored = run.textAt('/queue/queue-0000000000');
+    run.wire.refuses = false;
+    expect(await run.perform(() => settled)).toEqual(Array(count).fill({ status: 'fulfilled' }));
+    await run.runFor(1_000);
+    expect([left(run), run.textAt('/queue/queue-0000000000'), errors]).toEqual([
+      { items: 1, locks: Number(other === 'holds'), errors: Number(how === 'reject') },
+      stored,
+      [],
+    ]);
+  });
 });
 
-it('with keepPaths, a resent acknowledgement spares the next item, which another consumer holds', async () => {
-  const faults: MessageFault[] = [];
-  const run = await connected({ faults });
-  const [{ queue }, { queue: others }] = [run.client, run.other].map((each) => newQueue(each, { keepPaths: true }));
-  await run.perform(() => queue.put('old'));
-  const message = await run.perform(() => next(consumerOf(queue)));
-  // The outage spans the server's first sweep.
-  await run.runFor(SWEEP_MS - 500);
-  faults.push({ message: run.wire.messages.reply + 1, direction: 'reply', kind: 'cut before' });
-  run.wire.refuses = true;
-  const [settled] = await run.perform(() => [message.ack()]);
-  await run.runUntil(() => left(run).items === 0, 1_000);
-  await run.runFor(1_000);
-  await run.performElsewhere(() => others.put('new'));
-  await run.performElsewhere(() => next(consumerOf(others)));
-  run.wire.refuses = false;
-  await run.perform(() => settled);
-  expect(left(run)).toMatchObject({ items: 1, locks: 1 });
-});
+it.each(['request', 'reply'] as const)(
+  'an at-most-once consumer delivers a new item of the same name, whichever %s is lost',
+  async (direction) => {
+    let anew = 0;
+    for (let lost = 1; lost <= 6; lost++) {
+      const faults: MessageFault[] = [];
+      const run = await connected({ faults });
+      await run.performElsewhere(() => newQueue(run.other).queue.put('old'));
+      faults.push({ direction, message: run.wire.messages[direction] + lost, kind: 'cut before' });
+      run.wire.refuses = true;
+      const got: string[] = [];
+      newQueue(run.client).queue.onMessage((value) => void got.push(value), { delivery: 'at-most-once' });
+      await run.runFor(200);
+      if (got.length > 0) continue;
+      anew++;
+      await startAnew(run);
+      run.wire.refuses = false;
+      await run.runFor(5_000);
+      expect({ lost, got }).toEqual({ lost, got: ['new'] });
+    }
+    expect(anew).toBeGreaterThanOrEqual(3);
+  },
+);
 
 /** The client holds the queue's only message, and is idle. */
 async function holdingOne() {

@@ -1,12 +1,11 @@
 /** Jobs and messages that a loop or a stream leaves unsettled, in each kind of queue. */
 import { Readable } from 'node:stream';
 import {
-  catchError,
+  bufferCount,
   concatMap,
   EMPTY,
   firstValueFrom,
   from,
-  fromEvent,
   lastValueFrom,
   map,
   mergeMap,
@@ -14,7 +13,6 @@ import {
   Subject,
   share,
   switchMap,
-  take,
   takeUntil,
 } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -66,8 +64,11 @@ const WAYS = Object.entries({
 const breakAtOnce = async (items) => {
   for await (const _ of items) break;
 };
-/** Each leaves an item that has not failed. */
-const HARMLESS_EXITS = Object.entries({
+const EXITS = Object.entries({
+  'a throw after a wait': (queue, options, sleep) =>
+    loop(queue, options, () => sleep(0).then(JSON.parse)).catch(ignore),
+  'an error in an operator': (queue, options) =>
+    messages$(queue, options).pipe(map(JSON.parse)).forEach(ignore).catch(ignore),
   'a break at the top of a loop': (queue, options) => breakAtOnce(queue.consume(options)),
   'a break behind a generator': (queue, options) =>
     breakAtOnce(
@@ -125,201 +126,120 @@ async function setUp(kind, values = ['a', 'bad', 'b', 'c', 'd'], workMs = 200) {
   return { run, queue, lines, thrown, sleep, handle, supervise, peek, failed, outcome };
 }
 
-describe.each(KINDS)('%s', { tags: ['long'] }, (_, kind) => {
-  it.each(WAYS)('only the bad one fails at the given limit, with %s', async (_, way) => {
-    for (const limit of [kind.attempts(1), kind.attempts(2), { maxCrashes: 2 }])
+const LIMITS = (kind) => [{}, kind.attempts(1), { maxCrashes: 1 }];
+
+// The messages of one item wait together, so the later ones can't pass.
+describe.each(KINDS.slice(0, 2))('%s', (_, kind) => {
+  it.each(WAYS)('the others pass a bad one, and none fails, with %s', { tags: ['long'] }, async (_, way) => {
+    for (const limit of LIMITS(kind))
       for (const count of [1, 5]) {
         const { queue, handle, supervise, outcome } = await setUp(kind);
         const options = { ...limit, ...kind.atOnce(count) };
-        await supervise(() => way(queue, options, handle));
-        expect({ options, ...(await outcome()) }).toEqual({ options, done: GOOD, failed: ['bad'] });
+        await supervise(() => way(queue, options, handle), 60_000);
+        expect({ options, ...(await outcome()) }).toEqual({ options, done: GOOD, failed: [] });
       }
-  });
-
-  it('a loop tries the bad one as often as its limit says, and reports it', async () => {
-    const { queue, handle, supervise, thrown, lines } = await setUp(kind);
-    await supervise(() => loop(queue, kind.attempts(3), handle));
-    expect(thrown).toHaveLength(3);
-    expect(lines.filter((line) => /\/queue failed.*ended without settling it/s.test(line))).toHaveLength(3);
-  });
-
-  it.each(HARMLESS_EXITS)('the first two exits are free with %s, and the third is not', async (_, leave) => {
-    for (const limit of [kind.attempts(1), { maxCrashes: 1 }]) {
-      const { run, queue, sleep, failed, lines } = await setUp(kind, ['a']);
-      const seen: unknown[] = [];
-      for (let count = 0; count < 3; count++) {
-        await run.perform(() => leave(queue, limit, sleep));
-        await run.runFor(100);
-        seen.push([await failed(), lines.some((line) => /settl/.test(line))]);
-      }
-      expect(seen).toEqual([
-        [[], false],
-        [[], false],
-        [['a'], true],
-      ]);
-    }
-  });
-
-  it.each([
-    ['a loop that has waited', (queue, options, sleep) => loop(queue, options, () => sleep(0).then(JSON.parse))],
-    [
-      'a stream that throws at once',
-      (queue, options) => messages$(queue, options).pipe(map(JSON.parse)).forEach(ignore),
-    ],
-  ])('the first exit counts for %s', async (_, leave) => {
-    const { run, queue, sleep, failed } = await setUp(kind, ['a']);
-    await run.perform(() => leave(queue, kind.attempts(1), sleep).catch(ignore));
-    await run.runFor(100);
-    expect(await failed()).toEqual(['a']);
-  });
-
-  it('a free exit makes no other one wait', async () => {
-    const { run, queue, peek, lines } = await setUp(kind, GOOD);
-    const options = { ...kind.attempts(1), ...kind.atOnce(4) };
-    expect([await peek(options), await peek(options)]).toEqual(['a', 'a']);
-    const seen: string[] = [];
-    messages$(queue, options).subscribe((item) => seen.push(textOf(item)));
-    await run.runFor(200);
-    expect([seen.sort(), lines.filter((line) => /settl/.test(line))]).toEqual([GOOD, []]);
-  });
-
-  it('only the bad one fails behind share, which hides the error', async () => {
-    const { queue, handle, supervise, outcome, thrown } = await setUp(kind);
-    await supervise(() => lastValueFrom(messages$(queue, kind.attempts(1)).pipe(share(), concatMap(handle))));
-    expect([thrown.length, await outcome()]).toEqual([3, { done: GOOD, failed: ['bad'] }]);
-  });
-
-  it('long work beside the bad one does not fail', async () => {
-    const { queue, handle, supervise, outcome } = await setUp(kind, undefined, 30_000);
-    await supervise(() => merged(queue, { ...kind.attempts(1), ...kind.atOnce(5) }, handle), 300_000);
-    expect(await outcome()).toEqual({ done: GOOD, failed: ['bad'] });
   });
 
   it.each([
     ['closes its client', (client) => client.close()],
     ['closes its queue', (_, queue) => queue.close()],
     ['drains its client', (client) => client.drain()],
-  ])('a stream counts it, although its error handler %s', async (_, close) => {
-    const { run, handle, supervise, outcome, thrown } = await setUp(kind, ['bad']);
-    const clients = await moreClients(run, 3);
+    ['aborts its signal', (_, __, aborting) => aborting.abort()],
+  ])('the others pass a bad one behind share, although the error handler %s', async (_, close) => {
+    const { run, handle, supervise, outcome } = await setUp(kind);
+    const clients = await moreClients(run, 10);
     await supervise(
       (count) =>
         new Promise((resolve) => {
-          const queue = kind.open(clients[count]);
-          queue.on('error', ignore);
-          messages$(queue, kind.attempts(2))
-            .pipe(mergeMap(handle))
-            .subscribe({ error: () => resolve(close(clients[count], queue)) });
+          const [queue, aborting] = [kind.open(clients[count]), new AbortController()];
+          messages$(queue, { signal: aborting.signal })
+            .pipe(share(), concatMap(handle))
+            .subscribe({ error: () => resolve(close(clients[count], queue, aborting)) });
         }),
     );
-    expect([thrown.length, await outcome()]).toEqual([2, { done: [], failed: ['bad'] }]);
+    expect(await outcome()).toEqual({ done: GOOD, failed: [] });
   });
 
-  it('a stream counts it, although catchError closes the queue', async () => {
-    const { run, queue, handle, failed } = await setUp(kind, ['bad']);
-    messages$(queue, kind.attempts(1))
-      .pipe(
-        mergeMap(handle),
-        catchError(() => queue.close() && EMPTY),
-      )
-      .subscribe();
-    await run.runFor(1_000);
-    expect(await failed()).toEqual(['bad']);
+  it('one keeps its place twice', async () => {
+    const { peek } = await setUp(kind, GOOD);
+    expect([await peek(), await peek(), await peek(), await peek()].join('')).toBe('aaab');
   });
 
-  it('one that waits in an operator does not fail when its stream has had enough', async () => {
-    const { run, queue, handle, outcome } = await setUp(kind, GOOD);
-    messages$(queue, { ...kind.attempts(1), ...kind.atOnce(2) })
-      .pipe(concatMap(handle), take(3))
-      .subscribe();
-    await run.runFor(2_000);
-    expect(await outcome()).toEqual({ done: ['a', 'b', 'c'], failed: [] });
+  it('only the bad one fails at its limit if the program fails it, and throws then', async () => {
+    const { queue, handle, supervise, outcome } = await setUp(kind);
+    const rethrow = (item) =>
+      handle(item).catch(async (error) => {
+        await (item.requeue?.() ?? item.fail(error));
+        throw error;
+      });
+    await supervise(() => merged(queue, { ...kind.attempts(1), ...kind.atOnce(2) }, rethrow));
+    expect(await outcome()).toEqual({ done: GOOD, failed: ['bad'] });
+  });
+});
+
+describe.each(KINDS)('%s', { tags: ['long'] }, (_, kind) => {
+  it.each(EXITS)('%s uses no attempt, and is logged from the third time on', async (_, leave) => {
+    for (const limit of LIMITS(kind)) {
+      const { run, queue, sleep, failed, lines } = await setUp(kind, ['a']);
+      const logged: number[] = [];
+      for (let count = 0; count < 5; count++) {
+        await run.perform(() => leave(queue, limit, sleep));
+        await run.runFor(10_000);
+        logged.push(lines.filter((line) => /keep leaving the work of \/queue \((a|queue-0+)\)/.test(line)).length);
+      }
+      expect([logged, await failed()]).toEqual([[0, 0, 1, 2, 3], []]);
+    }
   });
 
-  it.each([
-    [1, 50],
-    [2, 0],
-    [2, 150],
-  ])(
-    'with %i at once, no healthy one fails if a handler fails the bad one, and throws after %i ms',
-    async (count, ms) => {
-      const { queue, handle, sleep, supervise, outcome } = await setUp(kind);
-      const rethrow = (item) =>
-        handle(item).catch(async (error) => {
-          await (item.requeue?.() ?? item.fail(error));
-          await sleep(ms);
-          throw error;
-        });
-      await supervise(() => merged(queue, { ...kind.attempts(1), ...kind.atOnce(count) }, rethrow));
-      expect(await outcome()).toEqual({ done: GOOD, failed: ['bad'] });
-    },
-  );
-
-  it("a stream's signal counts nothing, although takeUntil hears it first", async () => {
-    const { run, queue, failed, peek } = await setUp(kind, ['a']);
-    const aborting = new AbortController();
-    messages$(queue, { ...kind.attempts(1), signal: aborting.signal })
-      .pipe(takeUntil(fromEvent(aborting.signal, 'abort')))
-      .subscribe(() => aborting.abort());
-    await run.runFor(1_000);
-    expect([aborting.signal.aborted, await failed(), await peek()]).toEqual([true, [], 'a']);
+  it('the pause doubles from the third time on, up to a minute', async () => {
+    const { run, queue } = await setUp(kind, ['a']);
+    const leastMs = [0, 0, 0, 1_000, 2_000, 4_000, 8_000, 16_000, ...Array(32).fill(30_000)];
+    for (const least of leastMs) {
+      const startedAt = run.world.nowMs;
+      let hasCome = false;
+      void breakAtOnce(queue.consume()).then(() => (hasCome = true));
+      await run.runUntil(() => hasCome, 70_000);
+      expect(run.world.nowMs - startedAt).toBeGreaterThanOrEqual(least - 50);
+      expect(run.world.nowMs - startedAt).toBeLessThan(2 * least + 300);
+    }
   });
 
-  it('one passing error costs a stream a second, however many it held', async () => {
+  it('one passing error costs a stream no wait, however many it held', async () => {
     const { run, queue, handle, outcome } = await setUp(kind, numbers(30), 800);
     let calls = 0;
     const failOnce = (item) => (++calls === 30 ? Promise.reject(new Error('once')) : handle(item));
     messages$(queue, { ...kind.attempts(1), ...kind.atOnce(30) })
       .pipe(mergeMap(failOnce), retry())
       .subscribe();
-    await run.runFor(2_500);
+    await run.runFor(1_200);
     expect(await outcome()).toEqual({ done: numbers(30).sort(), failed: [] });
   });
 
-  it('a loop that collects gets its batch again after a second, and at last fails a batch that it never settles', async () => {
-    const { run, queue, failed } = await setUp(kind, GOOD);
-    const waits: number[] = [];
-    while ((await failed()).length === 0) {
-      const startedAt = run.other.clock.now();
-      const batch: unknown[] = [];
-      const collect = (item) => batch.push(item) === 4 && Promise.reject(new Error('bad batch'));
-      loop(queue, { ...kind.attempts(1), ...kind.atOnce(4) }, collect).catch(ignore);
-      await run.runUntil(() => batch.length === 4, 70_000);
-      waits.push(Math.floor((run.other.clock.now() - startedAt) / 1000));
-      await run.runFor(100);
-    }
-    expect([waits, await failed()]).toEqual([[0, 1, 8, 64, 0], GOOD]);
+  it('a stream of batches goes on after three errors', async () => {
+    const { run, queue } = await setUp(kind, numbers(20));
+    let [errors, done] = [0, 0];
+    const write = async (batch) => {
+      if (errors++ < 3) throw new Error('the database is away');
+      await Promise.all(batch.map(settle));
+      done += batch.length;
+    };
+    messages$(queue, kind.atOnce(10)).pipe(bufferCount(10), concatMap(write), retry()).subscribe();
+    await run.runFor(3_000);
+    expect(done).toBe(20);
   });
 
-  it('a peek without a limit fails nothing, and is logged from the third time on', async () => {
-    const { peek, lines, failed } = await setUp(kind, ['a']);
-    const logged: number[] = [];
-    for (let count = 0; count < 5; count++) {
-      expect(await peek()).toBe('a');
-      logged.push(lines.filter((line) => /keep leaving the work of \/queue \((a|queue-0+)\)/.test(line)).length);
+  it('a release counts nothing', async () => {
+    const { run, queue, lines } = await setUp(kind);
+    for (let count = 0; count < 4; count++) {
+      await run.perform(async () => {
+        for await (const item of queue.consume()) {
+          expect(textOf(item)).toBe('a');
+          await (item.held ?? item).release();
+          break;
+        }
+      });
     }
-    expect([logged, await failed()]).toEqual([[0, 0, 1, 2, 3], []]);
-  });
-
-  it.each([
-    ['a release', ({ item }) => void (item.held ?? item).release()],
-    ["the loop's signal", ({ aborting }) => aborting.abort()],
-    ['a close', ({ queue }) => void queue.close()],
-    ['a drain', ({ run }) => void run.client.drain()],
-    ['an outage', ({ run }) => Promise.all([run.client.waitForState('SUSPENDED'), run.wire.breakAll()])],
-  ])('%s counts nothing', async (_, happen) => {
-    const { run, queue, failed, lines } = await setUp(kind);
-    const aborting = new AbortController();
-    await run.perform(async () => {
-      for await (const item of queue.consume({ ...kind.attempts(1), ...kind.atOnce(3), signal: aborting.signal })) {
-        const happening = happen({ run, queue, item, aborting });
-        if (happening) await happening;
-        break;
-      }
-    });
-    await run.runFor(2_000);
-    const { value } = await run.performElsewhere(() => kind.open(run.other).consume()[Symbol.asyncIterator]().next());
-    expect([textOf(value), await failed(), lines.filter((line) => /settl/.test(line))]).toEqual(['a', [], []]);
+    expect(lines.filter((line) => /settl/.test(line))).toEqual([]);
   });
 
   it('the log names one that a running loop has forgotten', async () => {
@@ -329,59 +249,10 @@ describe.each(KINDS)('%s', { tags: ['long'] }, (_, kind) => {
   });
 });
 
-describe('a stream of jobs that ends right after its queue was closed', () => {
-  it.each([[{}], [jobs.attempts(1)]])('lets the others pass a bad job behind share, with %o', async (options) => {
-    const { run, handle, supervise, outcome, lines } = await setUp(jobs);
-    await supervise(
-      () =>
-        new Promise((resolve) => {
-          const queue = jobs.open(run.client);
-          messages$(queue, options)
-            .pipe(share(), concatMap(handle))
-            .subscribe({ error: () => resolve(queue.close()) });
-        }),
-    );
-    expect(await outcome()).toEqual({ done: GOOD, failed: [] });
-    expect(lines.find((line) => /keep leaving/.test(line))).toMatch(/don't unsubscribe after close\(\)$/);
-  });
-
-  it('never delays its job if it completes', async () => {
-    const { run, lines } = await setUp(jobs, ['a']);
-    let received = 0;
-    for (let count = 0; count < 6; count++) {
-      const [queue, stop] = [jobs.open(run.client), new Subject()];
-      messages$(queue, jobs.attempts(1))
-        .pipe(takeUntil(stop))
-        .subscribe(() => received++);
-      await run.runFor(200);
-      await run.perform(() => Promise.all([queue.close(), stop.next(true)]));
-    }
-    expect([received, lines.filter((line) => /settl/.test(line))]).toEqual([6, []]);
-  });
-});
-
-describe('without a limit', () => {
-  it.each(WAYS)('a bad job lets the others pass, also as the most urgent one, with %s', async (_, way) => {
-    const { run, queue, handle, supervise, outcome } = await setUp(jobs, GOOD);
-    await run.perform(() => queue.add('bad', { id: 'bad', priority: -1 }));
-    await supervise(() => way(queue, { concurrency: 5 }, handle), 60_000);
-    expect(await outcome()).toEqual({ done: GOOD, failed: [] });
-    expect(await run.perform(() => queue.getJob('bad'))).toMatchObject({ attempts: 0, crashes: 0 });
-  });
-
-  it.each([
-    ['a job keeps its place twice', jobs, 'aaab'],
-    ["Curator's queue keeps its order", messages, 'aaaa'],
-  ])('%s', async (_, kind, seen) => {
-    const { peek } = await setUp(kind, GOOD);
-    expect([await peek(), await peek(), await peek(), await peek()].join('')).toBe(seen);
-  });
-
-  it("a job's own attempts are a limit, and its failure makes a dead letter", async () => {
-    const { run, queue, peek, failed } = await setUp(jobs, []);
-    const deadLetters = new JobQueue(run.client, '/dead', { partitions: 1 });
-    await run.perform(() => queue.add('a', { id: 'a', attempts: 1 }));
-    for (let count = 0; count < 3; count++) await peek({ deadLetters });
-    expect([await failed(), await run.perform(() => deadLetters.counts())]).toMatchObject([['a'], { waiting: 1 }]);
-  });
+it.each(WAYS)('a bad job lets the others pass, also as the most urgent one, with %s', async (_, way) => {
+  const { run, queue, handle, supervise, outcome } = await setUp(jobs, GOOD);
+  await run.perform(() => queue.add('bad', { id: 'bad', priority: -1, attempts: 1 }));
+  await supervise(() => way(queue, { concurrency: 5 }, handle), 60_000);
+  expect(await outcome()).toEqual({ done: GOOD, failed: [] });
+  expect(await run.perform(() => queue.getJob('bad'))).toMatchObject({ attempts: 0, crashes: 0 });
 });

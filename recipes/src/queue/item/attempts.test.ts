@@ -35,12 +35,10 @@ describe('a failed attempt', () => {
     expect(attempts.retryAt).toBe(now + RETRY_PAUSE_MS_MAX);
   });
 
-  it('is none if nobody has seen the message, or if there is no limit', () => {
+  it('is none if nobody has seen the message', () => {
     const before = { failed: 1, retryAt: 17 };
     const untried = { requeued: [one], rejected: [], isUntried: true };
     expect(countAttempt(untried, { before, limit, now }).attempts).toBe(before);
-    const settlement = { requeued: [one], rejected: [] };
-    expect(countAttempt(settlement, { before, limit: undefined, now }).attempts).toBe(NO_ATTEMPTS);
   });
 });
 

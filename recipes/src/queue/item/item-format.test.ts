@@ -69,12 +69,19 @@ describe('our notes after the items', () => {
   });
 
   it.each([
-    [{ trials: 4 }, '05 00000000 06'],
     [{ peeks: 2 }, '06 02'],
-    [{ trials: 1, peeks: 1 }, '05 00000000 0b'],
-  ])('keep the exits %o', (exits, note) => {
+    [{ id: '', peeks: 1 }, '04 00000000  05 00000000 0a'],
+    [{ putAt: 258 }, '07 0000000000000102'],
+  ])('keep %o', (exits, note) => {
     const bytes = hex(`00010001 02  ${note}`);
     expect([Buffer.from(encodeItems([], exits)), decodeNotes(bytes)]).toEqual([bytes, { ...NO_NOTES, ...exits }]);
+  });
+
+  it.each([
+    ['05 00000000 06', 4],
+    ['05 00000000 0b', 2],
+  ])('count both parts of the stored exits %s as peeks', (note, peeks) => {
+    expect(decodeNotes(hex(`00010001 02  ${note}`))).toEqual({ ...NO_NOTES, peeks });
   });
 
   it('count for nothing if one is cut off', () => {
