@@ -135,7 +135,8 @@ function limitOf(
   { maxAttempts, retryPauseMs = DEFAULT_RETRY_MS }: ConsumeOptions,
   errorPath: string | undefined,
 ): AttemptLimit {
-  checkWhole('retryPauseMs', retryPauseMs, { min: 0, max: RETRY_PAUSE_MS_MAX });
+  // Without a pause and a limit, a bad message would come first for ever.
+  checkWhole('retryPauseMs', retryPauseMs, { min: maxAttempts === undefined ? 1 : 0, max: RETRY_PAUSE_MS_MAX });
   if (maxAttempts === undefined) return { maxAttempts: Number.POSITIVE_INFINITY, retryPauseMs };
   checkWhole('maxAttempts', maxAttempts, { min: 1, max: ATTEMPTS_MAX });
   if (errorPath === undefined)

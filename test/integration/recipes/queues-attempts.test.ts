@@ -171,7 +171,7 @@ it('what others write to a message meanwhile has not failed', async () => {
   await queue.close();
 });
 
-it('a consumer without a limit puts a failed message at the end, as it always did', async () => {
+it('a consumer without a limit goes on with the count of one that has a limit', async () => {
   const client = await newClient();
   const queue = newQueue(client);
   await queue.put('job');
@@ -180,10 +180,9 @@ it('a consumer without a limit puts a failed message at the end, as it always di
   await limited.return?.();
   const unlimited = queue.consume()[Symbol.asyncIterator]();
   await (await unlimited.next()).value?.requeue();
-  expect(await childrenOf(client, '/queue')).toEqual(['queue-0000000001']);
-  // Its bytes are those of a new one.
-  const { data } = await client.getData('/queue/queue-0000000001');
-  expect(data.at(-1)).toBe(2);
+  const { data } = await client.getData('/queue/queue-0000000000');
+  // The note of two failed attempts, before the time.
+  expect([...data.subarray(-13, -8)]).toEqual([3, 0, 0, 0, 2]);
   await queue.close();
 });
 
@@ -197,7 +196,7 @@ it('a limit needs an error path, and makes sense', async () => {
     { maxAttempts: 0 },
     { maxAttempts: 2, retryPauseMs: -1 },
     { maxAttempts: 2, errorMode: 'delete' },
-    { retryPauseMs: 5 },
+    { retryPauseMs: 0 },
   ] as const)
     expect(() => queue.onMessage(fail, options)).toThrow(InvalidArgumentError);
   await Promise.all([queue.close(), without.close()]);

@@ -478,7 +478,7 @@ describe('delivery at-least-once', () => {
   });
 
   // Guards against CURATOR-56, 224: the name of a requeued item grows.
-  it('puts a message at the end of the queue when it is requeued, under a name that does not grow (CURATOR-56)', async () => {
+  it('lets the others pass a message that is requeued, under a name that does not grow (CURATOR-56)', async () => {
     const client = await newClient();
     const queue = newQueue(client);
     await Promise.all([queue.put('a'), queue.put('b')]);
@@ -488,7 +488,7 @@ describe('delivery at-least-once', () => {
       expect(message.value).toBe(expected);
       await message.requeue();
     }
-    expect(await childrenOf(client, '/queue')).toEqual(['queue-0000000004', 'queue-0000000005']);
+    expect(await childrenOf(client, '/queue')).toEqual(['queue-0000000000', 'queue-0000000001']);
   });
 
   it('settles a message once', async () => {
@@ -517,7 +517,7 @@ describe('delivery at-least-once', () => {
     expect(rest.map(({ value }) => value)).toEqual(['b', 'd']);
     const rejected = new DistributedQueue(client, '/errors', { serializer: string });
     expect(await drain(consumerOf(rejected), 1)).toEqual(['c']);
-    expect(await childrenOf(client, '/queue')).toEqual(['queue-0000000002']);
+    expect(await childrenOf(client, '/queue')).toEqual(['queue-0000000000']);
   });
 
   it('gives back what is not settled when the loop is left', async () => {
@@ -816,7 +816,8 @@ describe('DistributedPriorityQueue', () => {
     const consumer = consumerOf(queue);
     expect(await drain(consumer, 1)).toEqual(['negative']);
     await (await takeOne(consumer)).requeue();
-    expect(await drain(consumer, 3)).toEqual(['second', 'first', 'low']);
+    await new Promise((resolve) => setTimeout(resolve, 1_100));
+    expect(await drain(consumer, 3)).toEqual(['first', 'second', 'low']);
   });
 
   it('looks for more urgent ones after so many items', async () => {
@@ -1015,7 +1016,7 @@ describe('DistributedIdQueue', () => {
     expect(await queue.remove('a')).toBe(0);
     expect(first.held?.isHeld()).toBe(true);
     await first.requeue();
-    expect(await childrenOf(client, '/queue')).toEqual(['queue-|a|0000000004']);
+    expect(await childrenOf(client, '/queue')).toEqual(['queue-|a|0000000000']);
     expect(await childrenOf(client, '/queue-producers')).toHaveLength(1);
   });
 
@@ -1033,7 +1034,7 @@ describe('DistributedIdQueue', () => {
     expect(await childrenOf(client, '/queue')).toEqual([
       'queue-|a|0000000001',
       'queue-|m|0000000002',
-      'queue-|z|0000000003',
+      'queue-|z|0000000000',
     ]);
     expect(await drain(consumer, 3)).toEqual(['2', '3', '1']);
   });

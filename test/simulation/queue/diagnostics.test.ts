@@ -25,8 +25,11 @@ describe.each(['at-least-once', 'at-most-once'] as const)('delivery %s', (delive
       [expect.objectContaining({ code: 'DESERIALIZATION' }), { queue: '/queue', item: '/queue/queue-0000000001' }],
     ]);
     const about = { recipe: 'DistributedQueue', path: '/queue', item: 'queue-0000000000' };
-    const line = 'DistributedQueue: item queue-0000000000 of the queue /queue failed: TypeError: no';
-    expect(log.mock.calls.map(([level, entry]) => [level, entry()])).toContainEqual(['warn', { ...about, line }]);
+    const line = 'DistributedQueue, attempt 1: item queue-0000000000 of the queue /queue failed: TypeError: no';
+    expect(log.mock.calls.map(([level, entry]) => [level, entry()])).toContainEqual([
+      'warn',
+      { ...about, attempt: 1, line },
+    ]);
     expect(spans).toEqual([{ ...about, trace, error }]);
   });
 

@@ -24,6 +24,7 @@ describe('a queue with priorities', () => {
       await (await next(consumer)).requeue();
       await consumer.return?.();
     });
+    await run.runFor(1_100);
     expect(await run.perform(() => drain(consumerOf(queue), 5))).toEqual(['a', 'b', 'c', 'd', 'e']);
     expect(left(run)).toEqual(NOTHING);
   });

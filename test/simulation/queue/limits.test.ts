@@ -156,7 +156,7 @@ describe('with a silent server', () => {
 
 describe('by default', () => {
   it.each([
-    ['a loop of callbacks pauses for 30 s at most', {}, [0.1, 0.2, 0.4, 0.8, 1.6, 3.2, 6.4, 12.8, 25.6, 30, 30]],
+    ['a failed message has no limit of attempts', {}, [1, 2, 4, 8, 16, 32]],
     ['a failed attempt is followed by a pause of 1 s', { maxAttempts: 3 }, [1, 2]],
   ])('%s', async (_, options, pauses) => {
     const run = await connected();
@@ -181,7 +181,7 @@ describe('by default', () => {
     expect((await run.perform(() => drain(consumer, 20))).indexOf('urgent')).toBe(15);
   });
 
-  it('a consumer waits for the pause of an attempt that has failed elsewhere, and requeues at the end', async () => {
+  it('a consumer waits for the pause of an attempt that has failed elsewhere, and keeps its name', async () => {
     const run = await connected();
     const { queue } = newQueue(run.client, { errorPath: '/errors' });
     await run.perform(() => queue.put('job'));
@@ -190,7 +190,7 @@ describe('by default', () => {
     await run.perform(async () => (await next(limited)).requeue().then(() => limited.return?.()));
     await run.perform(async () => (await next(consumerOf(queue))).requeue());
     expect(run.world.nowMs - before).toBeGreaterThanOrEqual(5000);
-    expect(run.childrenAt('/queue')).toEqual(['queue-0000000001']);
+    expect(run.childrenAt('/queue')).toEqual(['queue-0000000000']);
   });
 });
 

@@ -83,7 +83,7 @@ describe.each(['at-least-once', 'at-most-once'] as const)('delivery %s', (delive
       if (called.length === 1) throw new Error('no');
     };
     queue.onMessage(fail, { delivery, errorMode });
-    await run.runFor(1000);
+    await run.runFor(1100);
     expect([called, errors]).toEqual([calls, [new Error('no')]]);
     expect(left(run)).toEqual({ ...NOTHING, ...more });
   });
@@ -157,7 +157,7 @@ describe('a message in hand', () => {
       calls++;
       throw new Error('no database');
     });
-    await run.runFor(3000);
+    await run.runFor(30_000);
     expect(calls).toBe(5);
   });
 
