@@ -6,7 +6,7 @@
  */
 import { onAbort } from '../on-abort.ts';
 import { checkSignal } from '../zookeeper/arguments.ts';
-import { EntriesView } from './entries-view.ts';
+import { type Entries, EntriesView } from './entries-view.ts';
 import { checkSelector, type TreeSelector, TreeView } from './tree-view.ts';
 import { toWatchedPath, type WatchScope, WatchSubscription, withDecompressed } from './watch-stream.ts';
 import type { WatchView } from './watch-view.ts';
@@ -57,7 +57,7 @@ export function watchEntries(
   scope: WatchScope,
   path: string,
   signal: AbortSignal | undefined,
-): AsyncIterable<ReadonlyMap<string, Znode>> {
+): AsyncIterable<Entries<Znode>> {
   checkSignal(signal);
   const at = toWatchedPath(scope, path);
   return new ChangeStream(scope, () => new EntriesView(scope, at), { signal });

@@ -1,39 +1,62 @@
 /**
- * The children of a znode with their data: a tree of depth 1, as a list.
+ * The children of a znode with their data: a tree of depth 1, as a map.
  *
- * Invariant: every emitted list is complete. Nothing is emitted during the first read of the tree, or a reread after an
- * outage. One round of reads produces at most one list, however many children have changed.
- *
- * A server sends all events of a transaction before a reply that shows it. So if nothing is left to read after a round, the
- * list has whole transactions. Otherwise it waits for one more round: a steady writer must not delay it further.
- * One-shot watches name no new child, so that round may only list it. Its read then gets a third round.
+ * What must always hold:
+ * - A map shows a moment that has existed (`moments.ts`), and a later one than the map before, unless its `gap` is true.
+ * - Such a map comes only if writers leave no moment to be known for a while. A true one follows when they pause.
+ * - One round of reads produces at most one map, however many children have changed.
  */
 
+import { nameOf } from 'zookeeper-protocol-ts';
+import type { Clock } from '../session/transport.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
+import { Moments } from './moments.ts';
 import { type TreeSelector, TreeView } from './tree-view.ts';
 import type { WatchScope } from './watch-stream.ts';
 import type { ReadPass, WatchView } from './watch-view.ts';
 import type { Znode } from './znode.ts';
-import type { TreeChange } from './znode-change.ts';
 import type { WatchedPath } from './znode-view.ts';
 
-export class EntriesView implements WatchView<ReadonlyMap<string, Znode>> {
+/**
+ * Children by name.
+ * @inline
+ */
+export interface Entries<Value> extends ReadonlyMap<string, Value> {
+  /** True if the values may come from different moments, because writers have kept the stream from reading a single one. */
+  readonly gap?: boolean;
+}
+
+/** `gap` is not enumerable, so the result equals a plain map. */
+export const toEntries = <Value>(entries: Iterable<readonly [string, Value]>, gap: boolean): Entries<Value> =>
+  Object.defineProperty(new Map(entries), 'gap', { value: gap });
+
+/** The stream starves if it has given up this many moments in a row, for this long. */
+const MISSES_MAX = 3;
+const STARVED_MS = 1_000;
+
+export class EntriesView implements WatchView<Entries<Znode>> {
   readonly path: string;
   readonly recursive = true;
   readonly #root: string;
+  readonly #clock: Clock;
   readonly #tree: TreeView;
-  /** By name, in the order in which they came. */
+  readonly #moments = new Moments();
+  /** By name: the children at the awaited moment, as far as they are known. */
   readonly #entries = new Map<string, Znode>();
-  /** Whether the list differs from the last emitted one. The first list is emitted even if it is empty. */
+  /** The changes that were read after that moment, and don't belong to it. */
+  readonly #later = new Map<string, Znode | undefined>();
+  /** Whether `#entries` differs from the last true map. The first map is emitted even if it is empty. */
   #hasChanged = true;
-  /** The rounds whose changes wait for the next one. */
-  #heldRounds = 0;
+  #next: { readonly entries: [string, Znode][]; readonly gap: boolean } | undefined;
+  #misses = 0;
+  #firstMissAt = 0;
 
   constructor(scope: WatchScope, path: WatchedPath, smallValues?: boolean) {
     const selector: TreeSelector = { traverseChildren: (at) => at === path.user, acceptChild: () => true };
     this.path = path.server;
     this.#root = path.user;
-    this.#tree = new TreeView(scope, path, { selector, smallValues });
+    this.#clock = scope.connection.clock;
+    this.#tree = new TreeView(scope, path, { selector, smallValues }, this.#moments);
   }
 
   get isStale(): boolean {
@@ -49,29 +72,63 @@ export class EntriesView implements WatchView<ReadonlyMap<string, Znode>> {
   }
 
   async read(pass: ReadPass): Promise<void> {
-    const wasSynced = this.#tree.isSynced;
+    const moments = this.#moments;
     await this.#tree.read(pass);
-    const waits = wasSynced && this.#tree.isStale && this.#heldRounds < (this.#tree.hasOnlyListed ? 2 : 1);
-    this.#heldRounds = waits ? this.#heldRounds + 1 : 0;
-    if (waits) return;
-    for (let change = this.#tree.take(); change !== undefined; change = this.#tree.take()) this.#apply(change);
+    for (let change = this.#tree.take(); change !== undefined; change = this.#tree.take())
+      if (change.kind !== 'synced' && change.path !== this.#root) this.#later.set(nameOf(change.path), change.node);
+    if (moments.knowsLatest) {
+      this.#adopt(this.#later.keys());
+      return this.#show({ gap: false });
+    }
+    this.#adopt(moments.takeFound().flatMap((path) => (path === this.path ? [] : [nameOf(path)])));
+    const isKnown = moments.knowsAwaited;
+    if (isKnown) this.#show({ gap: false });
+    else if (moments.isAwaiting) return;
+    this.#adopt(this.#later.keys());
+    if (!isKnown) this.#onMiss();
+    if (pass.watcher === undefined) moments.awaitLatest();
   }
 
-  take(): ReadonlyMap<string, Znode> | undefined {
-    if (!this.#hasChanged || !this.#tree.isSynced) return undefined;
-    this.#hasChanged = false;
-    return new Map([...this.#entries].sort(([one], [other]) => (one < other ? -1 : 1)));
+  take(): Entries<Znode> | undefined {
+    const next = this.#next;
+    this.#next = undefined;
+    return (
+      next &&
+      toEntries(
+        next.entries.sort(([one], [other]) => (one < other ? -1 : 1)),
+        next.gap,
+      )
+    );
   }
 
   oneShotPaths(): Iterable<string> {
     return this.#tree.oneShotPaths();
   }
 
-  #apply(change: TreeChange): void {
-    if (change.kind === 'synced' || change.path === this.#root) return;
-    const name = change.path.slice(change.path.lastIndexOf('/') + 1);
-    if (change.node === undefined) this.#entries.delete(name);
-    else this.#entries.set(name, change.node);
-    this.#hasChanged = true;
+  #onMiss(): void {
+    const now = this.#clock.now();
+    if (this.#misses++ === 0) this.#firstMissAt = now;
+    // Those that are written again and again can only be known if they are read together.
+    else for (const path of this.#moments.busyPaths) this.#tree.readAgain(path);
+    const isStarved = this.#misses >= MISSES_MAX && now - this.#firstMissAt >= STARVED_MS;
+    if (isStarved && this.#tree.isSynced) this.#show({ gap: true });
+  }
+
+  #show({ gap }: { readonly gap: boolean }): void {
+    this.#moments.restart();
+    this.#misses = 0;
+    if (!this.#hasChanged) return;
+    this.#next = { entries: [...this.#entries], gap };
+    this.#hasChanged = gap;
+  }
+
+  #adopt(names: Iterable<string>): void {
+    for (const name of names) {
+      const node = this.#later.get(name);
+      if (!this.#later.delete(name)) continue;
+      if (node === undefined) this.#entries.delete(name);
+      else this.#entries.set(name, node);
+      this.#hasChanged = true;
+    }
   }
 }

@@ -9,7 +9,7 @@ import { ClientClosedError, InvalidArgumentError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';
 import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
 import type { WatchStreamOptions } from './change-stream.ts';
-import { EntriesView } from './entries-view.ts';
+import { type Entries, EntriesView } from './entries-view.ts';
 import { LiveValue } from './live-value.ts';
 import { checkSelector, TreeView } from './tree-view.ts';
 import { toWatchedPath, type WatchScope, WatchSubscription, withDecompressed } from './watch-stream.ts';
@@ -51,9 +51,9 @@ export interface WatchedZnode {
   readonly children$: Observable<ChildrenChange>;
   /**
    * The children with their data, sorted by name. Emits the whole map initially and after each change, but reads only
-   * what changed. Empty if the znode is missing.
+   * what changed. Empty if the znode is missing. Each map is a state that has existed, unless its `gap` is true.
    */
-  readonly entries$: Observable<ReadonlyMap<string, Znode>>;
+  readonly entries$: Observable<Entries<Znode>>;
   /**
    * The znode and all below it, one change for each znode; `synced` when the first round is complete.
    *

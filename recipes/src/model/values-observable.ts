@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import { nameOfKind } from 'zookeeper-client-ts/internal';
+import { type Entries, nameOfKind } from 'zookeeper-client-ts/internal';
 import { toObservable } from '../call/to-observable.ts';
 import type { Seed } from '../serializer/serializer.ts';
 import type { TypedChildren } from './typed-children.ts';
@@ -16,7 +16,7 @@ export function values$<T>(
   options?: { readonly default?: Seed<T> | undefined },
 ): Observable<T | undefined>;
 /** The children with their values, as {@link TypedChildren.watch} gives them. */
-export function values$<T>(children: TypedChildren<T>): Observable<ReadonlyMap<string, T>>;
+export function values$<T>(children: TypedChildren<T>): Observable<Entries<T>>;
 export function values$(
   znode: { watch(options?: object): AsyncIterable<unknown> },
   options?: object,

@@ -817,7 +817,7 @@ describe('DistributedPriorityQueue', () => {
     expect(await drain(consumer, 1)).toEqual(['negative']);
     await (await takeOne(consumer)).requeue();
     await new Promise((resolve) => setTimeout(resolve, 1_100));
-    expect(await drain(consumer, 3)).toEqual(['first', 'second', 'low']);
+    expect(await drain(consumer, 3)).toEqual(['second', 'first', 'low']);
   });
 
   it('looks for more urgent ones after so many items', async () => {

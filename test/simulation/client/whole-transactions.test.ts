@@ -45,7 +45,7 @@ async function following(follow, zookeeperCompatibility, names: string[]) {
   const lists: string[] = [];
   const client = await run.perform(() => connect('s1:2181', { ports, zookeeperCompatibility }));
   await run.perform(() => follow(client, (list) => lists.push(inWords(list))));
-  await run.runFor(2_000);
+  await run.runFor(4_000);
   return { run, other, lists };
 }
 
@@ -71,13 +71,13 @@ describe.each(['LATEST', 'ZOOKEEPER_3_5'])('with the compatibility %s', (servers
       expect(lists).toEqual([listOf(before, 'old'), listOf(after, 'new')]);
     });
 
-    it('shows no half of a transaction that writes 64 entries', async () => {
-      const names = namesOf('a', 64);
+    it('shows no half of a transaction that writes 200 entries', async () => {
+      const names = namesOf('a', 200).sort();
       const { run, other, lists } = await following(follow, servers, names);
       await run.performElsewhere(() =>
         other.transaction(names.map((name) => other.op.setData(`/routes/${name}`, 'new'))),
       );
-      await run.runFor(2_000);
+      await run.runFor(5_000);
       expect(lists).toEqual([listOf(names, 'old'), listOf(names, 'new')]);
     });
 

@@ -198,7 +198,8 @@ const consumers = [
       kind: settlement,
       outlastsAbort: true,
       call: ({ message }, options) => message.requeue(options),
-      applied: (stage, { message }) => items(stage) - Number(stage.has(message.path)),
+      // The count of failed attempts follows the tag of its note.
+      applied: (stage, { message }) => stage.textAt(message.path)?.split('\x03\0\0\0').at(1)?.charCodeAt(0) ?? 0,
     },
     'QueueMessage.reject': {
       kind: settlement,
