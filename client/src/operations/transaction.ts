@@ -6,7 +6,6 @@
 import { type Acl, isSequential, parentOf } from 'zookeeper-protocol-ts';
 import { hasCode, InvalidArgumentError } from '../errors.ts';
 import type { Write } from '../resend/lost-writes.ts';
-import { findMeant, isMeant } from '../resend/meant-znodes.ts';
 import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkAcl, checkNewData, checkTtl, checkVersion, toBytes, toOwnBytes } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller, ON_UNANSWERED } from '../zookeeper/call.ts';
@@ -17,6 +16,7 @@ import { aclFor } from './acl-provider.ts';
 import { toGiven } from './compression.ts';
 import { toCreateMode } from './create.ts';
 import { findMissing, lookIfLost } from './lost-reply.ts';
+import { findMeant, isMeant } from './meant-znodes.ts';
 import {
   CreateModifiers,
   Modifiers,

@@ -1,10 +1,10 @@
 /** A transaction for recipes, which have to know what became of it. They never guess that, and never count operations. */
 
 import { isZooKeeperError, NoNodeError, type ZooKeeperError } from '../errors.ts';
-import { isGone } from '../resend/meant-znodes.ts';
 import { ANY_VERSION } from '../zookeeper/counters.ts';
 import type { MultiResult } from '../zookeeper/multi.ts';
 import { FATE, newFate } from './call-fate.ts';
+import { isGone } from './meant-znodes.ts';
 import type { OperationOptions } from './operation-options.ts';
 import type { TransactionOp } from './transaction.ts';
 

@@ -307,7 +307,7 @@ describe('consuming', () => {
     expect(results).toEqual(Array(4).fill('second'));
   });
 
-  it('a loop settles its jobs, and the one that it leaves after some work uses its attempt', async () => {
+  it('a loop settles its jobs, and the one that it leaves after some work keeps its attempt', async () => {
     const { run, jobs, sleep, counts } = await withJobs();
     await run.perform(() => jobs.addBulk(['complete', 'fail', 'leave'].map((data) => ({ data }))));
     await run.perform(async () => {
@@ -317,7 +317,7 @@ describe('consuming', () => {
         await (data === 'fail' ? fail(new Error(data)) : complete(data));
       }
     });
-    expect(await counts()).toEqual({ ...NO_JOBS, done: 1, failed: 2 });
+    expect(await counts()).toEqual({ ...NO_JOBS, waiting: 1, done: 1, failed: 1 });
   });
 
   it('an Observable has at most `concurrency` jobs, and close waits for them', async () => {

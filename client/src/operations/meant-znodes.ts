@@ -3,17 +3,19 @@
  * tells the two znodes apart, and no operation can require one. So the client compares it before it resends.
  */
 import type { Zxid } from 'zookeeper-protocol-ts';
-import type { TransactionOp } from '../operations/transaction.ts';
+import type { Evidence } from '../resend/evidence.ts';
+import { type Finding, NOT_APPLIED, UNKNOWN } from '../resend/lost-writes.ts';
 import type { MultiOperation } from '../zookeeper/multi.ts';
-import type { Evidence } from './evidence.ts';
-import { type Finding, NOT_APPLIED, UNKNOWN } from './lost-writes.ts';
 
 const MEANT = Symbol.for('curator-ts.meant-znode');
 
-type MeantOp = TransactionOp & { readonly [MEANT]?: { readonly czxid: Zxid; isGone: boolean } };
+interface MeantOp {
+  readonly path: string;
+  readonly [MEANT]?: { readonly czxid: Zxid; isGone: boolean };
+}
 
 /** After a lost reply, `tryTransaction` refuses the returned operation with `NO_NODE` unless its znode still has this czxid. */
-export const onZnode = (op: TransactionOp, czxid: Zxid): TransactionOp =>
+export const onZnode = <Op extends MeantOp>(op: Op, czxid: Zxid): Op =>
   Object.assign(op, { [MEANT]: { czxid, isGone: false } });
 
 export const isMeant = (op: MeantOp): boolean => op[MEANT] !== undefined;
