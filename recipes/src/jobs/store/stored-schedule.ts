@@ -6,7 +6,8 @@
  *
  * What must always hold: the transaction in which that job ends or goes, by whatever way, adds the next one. So a schedule
  * has one unfinished job, and needs neither a leader nor a timer. One that is removed while its job runs stays until
- * then, so that setting it again starts no second job.
+ * then, so that setting it again starts no second job. Each deletion writes to the folder, whose version a new schedule
+ * checks.
  */
 import type { TransactionOp, ZnodeData } from 'zookeeper-client-ts';
 import { atExactVersion } from 'zookeeper-client-ts/internal';
@@ -119,7 +120,8 @@ export class StoredSchedule {
     const version = znode?.stat.version;
     const hasJob = stored.job !== undefined && !this.#ended.has(stored.job);
     if (!hasJob && stored.isRemoved) {
-      if (znode !== undefined) scope.ops.push(atExactVersion({ kind: 'delete', path, version }));
+      if (znode !== undefined)
+        scope.ops.push(atExactVersion({ kind: 'delete', path, version }), writeOp(this.#layout.schedules));
       return;
     }
     const bytes = encodeSchedule(hasJob ? stored : this.#addJob(scope, stored));

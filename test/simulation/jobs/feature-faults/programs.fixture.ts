@@ -382,8 +382,11 @@ class Programs {
     }
     const options = name === 'S0' ? {} : { attempts: 1, priority: -1 };
     this.#options.set(name, options);
-    const hasChanged = await this.#schedules.whileSetting(name, () =>
-      queue.setSchedule(name, oneOf(actor, TIMINGS), { value: oneOf(actor, ['a', 'b']) }, options),
+    const hasChanged = await queue.setSchedule(
+      name,
+      oneOf(actor, TIMINGS),
+      { value: oneOf(actor, ['a', 'b']) },
+      options,
     );
     if (hasChanged) run.mark(isKnown ? 'schedule changed' : 'schedule set');
   }

@@ -1,14 +1,11 @@
 /**
  * J-TICK, after each transaction: a stored schedule has exactly one unfinished job, and names it. The ticks that start
  * rise, also across a change or a removal, and none starts early. A job that was retried by hand is no tick.
- * A call that creates a schedule counts from its own time, so it can't know of a schedule that came and went while it was under way.
  */
 import type { RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import { type Claim, EXTENSION, type QueueTree, type StoredJob } from './queue-tree.fixture.ts';
 
 const SCHEDULES = `${EXTENSION}/schedules`;
-/** The longest session timeout of these runs. */
-const ARRIVES_WITHIN_MS = 5000;
 
 export class ScheduleChecker {
   /** The ids of the jobs that a program has told to start early. */
@@ -18,11 +15,6 @@ export class ScheduleChecker {
   readonly #last = new Map<string, { readonly id: string; readonly tick: number }>();
   /** By id: the serial with which a schedule has added the job. */
   readonly #serials = new Map<string, string>();
-  /** The calls of `setSchedule` that may yet arrive. `missed` counts the schedules of that name that were created meanwhile. */
-  readonly #underWay = new Set<{ readonly name: string; readonly tick: number; missed: number; untilMs: number }>();
-  /** By the id of a new schedule's first job: the tick that it must follow. */
-  readonly #floors = new Map<string, number>();
-  #knownNames: readonly string[] = [];
 
   constructor(run: RecipeWorld, tree: QueueTree) {
     this.#run = run;
@@ -34,10 +26,8 @@ export class ScheduleChecker {
       const named = this.names.map((name) => {
         const { job, isRemoved } = tree.header<{ job: string; isRemoved?: true }>(`${SCHEDULES}/${name}`);
         if (isRemoved && after.claims.some(({ ticket }) => ticket.id === job)) run.mark('removed while its job runs');
-        if (!this.#knownNames.includes(name)) this.#onCreated(name, job);
         return `${name}: ${job}`;
       });
-      this.#knownNames = this.names;
       if (String(found) !== String(named.sort()))
         run.violation(`J-TICK: the schedules name [${named}], and the unfinished jobs are [${found}]`);
       for (const claim of started) if (this.#isTick(claim.job)) this.#checkStart(claim);
@@ -54,26 +44,6 @@ export class ScheduleChecker {
     return this.#last.get(name)?.tick ?? 0;
   }
 
-  /** After a rejection, the transaction may still arrive, until the server gives up its connection. */
-  async whileSetting<T>(name: string, call: () => Promise<T>): Promise<T> {
-    const setting = { name, tick: this.lastTickOf(name), missed: 0, untilMs: Number.POSITIVE_INFINITY };
-    this.#underWay.add(setting);
-    try {
-      const result = await call();
-      this.#underWay.delete(setting);
-      return result;
-    } finally {
-      setting.untilMs = this.#run.world.nowMs + ARRIVES_WITHIN_MS;
-    }
-  }
-
-  #onCreated(name: string, job: string): void {
-    const calls = [...this.#underWay].filter((call) => call.name === name && call.untilMs >= this.#run.world.nowMs);
-    const ticks = calls.filter(({ missed }) => missed > 0).map(({ tick }) => tick);
-    if (ticks.length > 0) this.#floors.set(job, Math.min(...ticks));
-    for (const call of calls) call.missed++;
-  }
-
   #isTick({ schedule, ticket }: StoredJob): boolean {
     return schedule !== undefined && this.#serials.get(ticket.id) === ticket.serial;
   }
@@ -83,7 +53,7 @@ export class ScheduleChecker {
     if (schedule === undefined || this.promoted.has(id) || this.#last.get(schedule.name)?.id === id) return;
     const { name, tick } = schedule;
     if (at < tick) run.violation(`J-TICK: ${id} starts ${tick - at} ms early`);
-    const floor = this.#floors.get(id) ?? this.lastTickOf(name);
+    const floor = this.lastTickOf(name);
     if (tick <= floor) run.violation(`J-TICK: ${name} starts ${tick} after ${floor}`);
     this.#last.set(name, { id, tick });
     run.mark('tick');

@@ -1,5 +1,5 @@
 /** A stored schedule has exactly one unfinished job, whatever happens to that. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { NO_JOBS } from '../jobs.fixture.ts';
 import { EXTRAS, gapsOf, invalid, withFeatures } from './features.fixture.ts';
 
@@ -43,6 +43,38 @@ describe('a stored schedule', () => {
     const schedule = { name: 's', tick: new Date('2026-01-01T00:00:02Z') };
     expect(runs[0]?.job).toMatchObject({ data: 'fail', schedule });
     expect(await info(runs[0]?.id ?? '')).toMatchObject({ state: 'failed', priority: -2, schedule });
+  });
+
+  it('runs a missed tick although its timing has changed since', async () => {
+    const { ask, runTo, serve, runs, midnight } = await withSchedule('ok');
+    await runTo(1);
+    await ask((queue) => queue.setSchedule('s', { cron: '0 4 * * *', timeZone: 'Europe/Brussels' }, 'ok'));
+    await serve();
+    expect(runs.map(({ job }) => Number(job.schedule?.tick))).toEqual([midnight + MINUTE]);
+  });
+
+  it('does not repeat a tick that has run while the call that creates it was under way', async () => {
+    const { run, jobs, ask, serveElsewhere, runs } = await withFeatures();
+    await run.perform(() => jobs.setSchedule('other', { everyMs: DAY }, 'ok'));
+    await serveElsewhere();
+    const timing = { everyMs: 1_000 };
+    const { zookeeper } = run.client;
+    const multi = zookeeper.multi.bind(zookeeper);
+    const held = Promise.withResolvers<void>();
+    const spy = vi
+      .spyOn(zookeeper, 'multi')
+      .mockImplementationOnce((...args) => held.promise.then(() => multi(...args)));
+    const { late } = await run.perform(() => ({ late: jobs.setSchedule('s', timing, 'ok') }));
+    await run.runUntil(() => spy.mock.calls.length > 0, 100);
+    await ask((queue) => queue.setSchedule('s', timing, 'ok'));
+    await run.runFor(1_000);
+    await ask((queue) => queue.removeSchedule('s'));
+    await run.perform(() => held.resolve());
+    await run.perform(() => late);
+    await run.runFor(1_500);
+    const ticks = runs.map(({ job }) => Number(job.schedule?.tick));
+    expect(ticks.length).toBeGreaterThan(1);
+    expect(ticks).toEqual([...new Set(ticks)]);
   });
 
   it('gets exactly the next job by every way in which its job ends or goes', async () => {
