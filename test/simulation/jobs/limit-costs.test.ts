@@ -1,7 +1,8 @@
 /** What the limits of a queue cost many workers, in requests and in unused starts. */
 import { expect, it } from 'vitest';
 import type { JobLimits } from 'zookeeper-recipes-ts';
-import { withCrew } from './crew.fixture.ts';
+import { numbers } from '../../support/recipes/queue.fixture.ts';
+import { type CrewOptions, withCrew } from './crew.fixture.ts';
 
 const LONG = { tags: ['long'] };
 
@@ -67,4 +68,21 @@ it('a job waits for no start that idle workers have booked in vain', LONG, async
   expect(await waitOf()).toBeGreaterThan(800);
   await run.runFor(1_200);
   expect(await waitOf()).toBeLessThan(100);
+});
+
+it.each<CrewOptions>([
+  { workers: 3 },
+  { workers: [4, 4, 1] },
+  { workers: 8, partitions: 4 },
+  { workers: 3, servers: 'ZOOKEEPER_3_5' },
+])('a queue that runs one job at a time keeps their order: %j', LONG, async (crew) => {
+  const { run, jobs, starts, trickle } = await withCrew(crew);
+  // The workers doze, or have offers, when the limit comes.
+  await trickle(20, 20);
+  await run.perform(() => jobs.configure({ concurrency: 1 }));
+  starts.length = 0;
+  const names = numbers(200);
+  await run.perform(() => jobs.addBulk(names.map((name, index) => ({ data: `${name} ${(index % 3) * 20}` }))));
+  await run.runUntil(() => starts.length === names.length, 20_000);
+  expect(starts.map(({ name }) => name)).toEqual(names);
 });
