@@ -10,7 +10,6 @@ export const LOG = '/log';
 const SHELVES = ['waiting', 'delayed', 'blocked', 'done', 'failed'];
 /** The names on these shelves begin with a time. */
 const TIMED = ['delayed', 'done', 'failed'];
-const FINISHED = ['done', 'failed'];
 
 export interface Task {
   readonly value: string;
@@ -31,37 +30,10 @@ export interface JobCheckerOptions {
   readonly log?: string;
   /** Tickets and keys may be missing for a while. The queue is drained only when it is whole again. */
   readonly mayLackZnodes?: boolean;
-  /** The paths that somebody has deleted by hand. See {@link cancelOut}. */
-  readonly deletedByHand?: ReadonlySet<string>;
   /** Whether a job may be completed before an earlier one of its key. */
   readonly mayPass?: (value: string, earlier: string) => boolean;
   /** Whether the scenario adds done jobs again, with `retryAll`. */
   readonly retriesDone?: boolean;
-}
-
-/** A ticket on its shelf, or a claim. */
-interface Place {
-  readonly shelf: string;
-  readonly ticket: string;
-}
-
-/**
- * Whether deletions by hand hide each other from the workers, who only count: as many finished jobs have lost their ticket as
- * tickets of finished jobs have lost their record. `docs/reference/jobs.md` states this limit.
- */
-export function cancelOut(
-  withoutRecord: readonly Place[],
-  withoutTicket: readonly Pick<Stored, 'ticket' | 'hasEnded'>[],
-  deletedByHand: Iterable<string>,
-): boolean {
-  const wasDeleted = (ending: string) => [...deletedByHand].some((path) => path.endsWith(ending));
-  return (
-    withoutRecord.length === withoutTicket.length &&
-    withoutRecord.every(
-      ({ shelf, ticket }) => FINISHED.includes(shelf) && wasDeleted(`/jobs/${readTicket(ticket)?.id}`),
-    ) &&
-    withoutTicket.every(({ hasEnded, ticket }) => hasEnded && wasDeleted(ticket))
-  );
 }
 
 export class JobChecker {
@@ -191,22 +163,16 @@ export class JobChecker {
     );
     const places = [...shelved, ...[...this.#claims.keys()].map((name) => ({ shelf: 'running', name }))];
     const states = new Map(stored.map(({ ticket }) => [ticket, 0]));
-    const withoutRecord: Place[] = [];
     for (const { shelf, name } of places) {
       const ticket = TIMED.includes(shelf) ? name.slice(name.indexOf('-') + 1) : name;
       const count = states.get(ticket);
       if (count !== undefined) states.set(ticket, count + 1);
       else if (shelf === 'running') run.mark('replaced while running');
-      else withoutRecord.push({ shelf, ticket });
+      else return `J-STATE: ${shelf}/${ticket} has no record`;
     }
-    const withoutTicket = stored.filter(({ ticket }) => states.get(ticket) === 0);
-    const [stray] = withoutRecord;
-    const isHidden = stray !== undefined && cancelOut(withoutRecord, withoutTicket, this.#options.deletedByHand ?? []);
-    if (isHidden) run.mark('deletions cancelled out');
-    else if (stray !== undefined) return `J-STATE: ${stray.shelf}/${stray.ticket} has no record`;
     for (const { id, ticket } of stored) {
       const count = states.get(ticket);
-      if (count !== 1 && !(isHidden && count === 0)) return `J-STATE: ${id} is in ${count} states`;
+      if (count !== 1) return `J-STATE: ${id} is in ${count} states`;
     }
     const holders = places
       .filter(({ shelf }) => ['waiting', 'delayed', 'running'].includes(shelf))

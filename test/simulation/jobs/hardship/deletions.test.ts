@@ -3,13 +3,12 @@
  * number of partitions. Only the jobs whose znodes were deleted may suffer.
  */
 
-import { expect, it } from 'vitest';
+import { it } from 'vitest';
 import { hasCode } from 'zookeeper-client-ts';
-import { readTicket } from '../../../../recipes/src/jobs/store/ticket.ts';
 import { type Life, runLives } from '../../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../../support/simulator/seeds.fixture.ts';
 import { type Actor, FAULTS, RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
-import { cancelOut, QUEUE } from '../job-checker.fixture.ts';
+import { QUEUE } from '../job-checker.fixture.ts';
 import { jobLife } from './job-life.fixture.ts';
 import { type Attempt, JobService, type Queue } from './job-service.fixture.ts';
 
@@ -48,7 +47,6 @@ class Deletions {
     this.service = new JobService(this.run, {
       pauseMs: LOOK_MS,
       mayLackZnodes: true,
-      deletedByHand: this.#doomed,
       mayPass: (_, earlier) => isByHand && this.#damaged.has(earlier),
       expects: (error) => isByHand && hasCode(error, 'NO_NODE'),
       // A worker that was frozen after its take can't know that somebody has deleted its claim or its znode since.
@@ -216,24 +214,5 @@ it(
       seeds: SEEDS,
       run: runDeletions,
     });
-  },
-);
-
-const [STRAY, LOST] = ['kghg8j5chce900009z74', 'kghg8j5chce900009z75'].map(
-  (serial) => `18y680mjuohsfr-${serial}-0-1-0-0-0-`,
-);
-const DELETED = [`${QUEUE}/jobs/${readTicket(STRAY).id}`, `${QUEUE}/done/0/0mjuohskw-${LOST}`];
-
-it.each([
-  ['accepts a done job without its ticket beside a done ticket without its job', {}, true],
-  ['refuses them if the counts differ', { lost: [] }, false],
-  ['refuses them if the job is unfinished', { lost: [{ ticket: LOST, hasEnded: false }] }, false],
-  ['refuses them if the ticket waits', { shelf: 'waiting' }, false],
-  ['refuses them if the queue has deleted the record', { deleted: DELETED.slice(1) }, false],
-  ['refuses them if the queue has deleted the ticket', { deleted: DELETED.slice(0, 1) }, false],
-])(
-  'the checker %s',
-  (_, { shelf = 'done', lost = [{ ticket: LOST, hasEnded: true }], deleted = DELETED }, expected) => {
-    expect(cancelOut([{ shelf, ticket: STRAY }], lost, deleted)).toBe(expected);
   },
 );

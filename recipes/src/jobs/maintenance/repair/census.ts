@@ -12,8 +12,13 @@ const KEYS_MAX = 1_000;
  *
  * Each job has a ticket or a claim, or both if it was replaced while it ran. Each key has a holder. Each other blocked
  * job has a link.
+ * @param onIdle is called with the number of jobs if that adds up, and no job waits for a worker
  */
-export async function takeCensus(reader: Reader, layout: JobLayout): Promise<string | undefined> {
+export async function takeCensus(
+  reader: Reader,
+  layout: JobLayout,
+  onIdle: (jobs: number) => Promise<void>,
+): Promise<string | undefined> {
   const groups = [[layout.jobs], [layout.running], [layout.keys], ...SHELVES.map((shelf) => layout.foldersOf(shelf))];
   const statsOf = async (paths: readonly string[]) =>
     (await Promise.all(paths.map((path) => reader.data(path)))).flatMap((znode) => znode?.stat ?? []);
@@ -28,6 +33,7 @@ export async function takeCensus(reader: Reader, layout: JobLayout): Promise<str
   if (jobs > tickets + running) return `${jobs - tickets - running} jobs have no ticket`;
   if (jobs < tickets) return `${tickets - jobs} tickets have no job`;
   if (keys > waiting + delayed + running) return `${keys - waiting - delayed - running} keys have no holder`;
+  if (waiting === 0) await onIdle(jobs);
   if (blocked <= running || keys > KEYS_MAX) return undefined;
   const links = sum(await reader.sizes((await reader.children(layout.keys)).map((name) => `${layout.keys}/${name}`)));
   return blocked > links + running ? `${blocked - links - running} blocked jobs have no link` : undefined;

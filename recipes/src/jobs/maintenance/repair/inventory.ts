@@ -92,6 +92,14 @@ export async function takeInventory(reader: Reader, layout: JobLayout): Promise<
   return found;
 }
 
+/** A key that has moved on during the lists may look damaged. A repair then changes nothing. */
+export const isWhole = ({ orphans, strays, keys }: Inventory): boolean =>
+  orphans.length + strays.length === 0 &&
+  [...keys.values()].every(
+    ({ stat, holder, blocked, orphans }) =>
+      orphans.length === 0 && (blocked.length === 0 || (holder && stat && stat.numChildren >= blocked.length)),
+  );
+
 /** Without a key, only a run that it has replaced can block a job. */
 const isAstray = ({ shelf, ticket }: Seen): boolean => shelf === 'blocked' && ticket.key === undefined;
 
