@@ -46,6 +46,7 @@ export function nextAttempt(
     ...plan.timing,
     catchUp: plan.catchUp,
     since: step.since,
+    missed: step.missed,
     begun: open && earlier?.begun,
     finished: earlier?.finished,
     error: earlier?.error,

@@ -12,9 +12,8 @@ export interface Plan {
   readonly owesCurrentPeriod: boolean;
 }
 
-export type Step =
-  | { readonly kind: 'run'; readonly tick: number; readonly since: number }
-  | { readonly kind: 'wait'; readonly until: number; readonly since: number };
+export type Step = Pick<ScheduleState, 'since' | 'missed'> &
+  ({ readonly kind: 'run'; readonly tick: number } | { readonly kind: 'wait'; readonly until: number });
 
 /** With `skip`, a tick may begin this late. A fail-over takes a session timeout, which is at most 40 s by default. */
 const LATE_MS_MAX = 60_000;
@@ -25,16 +24,19 @@ export function nextStep(
   stored: Pick<StoredSchedule, 'lastTick' | 'state'>,
   { now, joinedAt }: { readonly now: number; readonly joinedAt: number },
 ): Step {
-  const { tickAfter, catchUp } = plan;
+  const { catchUp } = plan;
   const since = sinceOf(plan, stored, { now, joinedAt });
-  const first = tickAfter(Math.max(since, stored.lastTick ?? since));
+  const from = Math.max(since, stored.lastTick ?? since);
+  const missed = missedOf(plan, stored.state, { from, now });
+  const tickAfter = withTick(plan.tickAfter, missed);
+  const first = tickAfter(from);
   if (first > now) return { kind: 'wait', until: first, since };
-  if (catchUp === 'all') return { kind: 'run', tick: first, since };
+  if (catchUp === 'all') return { kind: 'run', tick: first, since, missed };
 
   const tick = latestTick(tickAfter, { tick: first, now });
   const isOnTime = tick >= joinedAt && now - tick <= LATE_MS_MAX;
   const isBegun = stored.state?.begun?.tick === tick || stored.state?.open?.tick === tick;
-  if (catchUp === 'once' || isOnTime || isBegun) return { kind: 'run', tick, since };
+  if (catchUp === 'once' || isOnTime || isBegun) return { kind: 'run', tick, since, missed };
   return { kind: 'wait', until: tickAfter(tick), since: tick };
 }
 
@@ -58,13 +60,37 @@ function sinceOf(
   return Math.min(owed - 1, Math.max(joinedAt, state.since), now);
 }
 
+/** The tick after `from` that a former timing owes, unless the new one makes up for it. */
+function missedOf(
+  { timing, tickAfter, catchUp, owesCurrentPeriod }: Plan,
+  state: ScheduleState | undefined,
+  { from, now }: { readonly from: number; readonly now: number },
+): number | undefined {
+  if (state === undefined || owesCurrentPeriod) return undefined;
+  if (isSameTiming(state, timing)) return (state.missed ?? from) > from ? state.missed : undefined;
+  const former = storedTicksOf(state);
+  const tick = former?.(from) ?? Number.POSITIVE_INFINITY;
+  if (former === undefined || tick > now) return undefined;
+  const missed = catchUp === 'all' ? tick : latestTick(former, { tick, now });
+  // A run that has moved from 04:00 to 06:00 is still the same run.
+  const next = tickAfter(from);
+  const isMadeUp = next < (missed + former(missed)) / 2 || (catchUp !== 'all' && next <= now);
+  return isMadeUp ? undefined : missed;
+}
+
+const withTick = (tickAfter: TickAfter, tick: number | undefined): TickAfter =>
+  tick === undefined ? tickAfter : (time) => (time < tick ? Math.min(tick, tickAfter(time)) : tickAfter(time));
+
 const isSameTiming = (one: Timing, other: Timing): boolean =>
   one.cron === other.cron && one.timeZone === other.timeZone && one.everyMs === other.everyMs;
 
-/** Undefined if this process can't compute it: another one may know more time zones. */
-export function firstOwedTick(state: ScheduleState, lastTick: number | undefined): number | undefined {
+export const firstOwedTick = (state: ScheduleState, lastTick: number | undefined): number | undefined =>
+  storedTicksOf(state)?.(Math.max(state.since, lastTick ?? state.since));
+
+/** Undefined if this process can't compute them: another one may know more time zones. */
+function storedTicksOf(state: ScheduleState): TickAfter | undefined {
   try {
-    return ticksOf(state)(Math.max(state.since, lastTick ?? state.since));
+    return withTick(ticksOf(state), state.missed);
   } catch {
     return undefined;
   }

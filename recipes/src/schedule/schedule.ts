@@ -95,7 +95,8 @@ const OPTIONS = withHabits(
  * nobody repeats the work. If the client is closed during the work, another instance starts it again.
  *
  * The leader's options apply. A changed expression applies from the start of the instance that has it. If the former
- * expression still owed a tick, it applies from that tick.
+ * expression still owed a tick, it applies from that tick. That tick then counts as missed, unless the new expression has
+ * one soon after it: within half the time to the former one's next.
  *
  * The leader reads the servers' time before each tick, and at least once a minute. If that clock steps forward, the
  * ticks in between count as missed. If it steps back, the schedule waits until the time of its last run has passed

@@ -2,7 +2,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { type CuratorFramework, OPEN_ACL, Permission } from 'zookeeper-client-ts';
-import { controlSchedule, JobQueue, LeaderSelector, schedule } from 'zookeeper-recipes-ts';
+import { controlSchedule, JobQueue, LeaderSelector, type ScheduleOptions, schedule } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
 import {
@@ -248,6 +248,63 @@ it('adds each job to a JobQueue once, whichever message of its leader is cut', a
     struckCount += run.wire.struck.length;
   }
   expect(struckCount).toBe(14);
+});
+
+it.each(['failed', 'cancelled'])('a leader that repeats a tick does not add its %s job again', async (fate) => {
+  const run = await connected();
+  const queue = new JobQueue<string>(run.client, '/queue', { partitions: 1 });
+  queue.on('error', () => undefined);
+  run.client.on('error', () => undefined);
+  const outcomes: string[] = [];
+  const add = async (data: string, options: { readonly id: string }) => {
+    const job = await queue.add(data, { ...options, attempts: 1 });
+    if (outcomes.push(job.outcome) > 1) return;
+    await (fate === 'failed' ? job.result() : queue.cancel(job.id).then(() => job.result()));
+  };
+  if (fate === 'failed') await run.perform(() => queue.work(() => Promise.reject(new Error('planned'))));
+  await run.perform(() => schedule(run.client, PATH, { everyMs: 10_000 }, { queue: { add }, data: 'digest' }));
+  await run.runFor(15_000);
+  expect(outcomes).toEqual(['added', 'ignored']);
+});
+
+describe('a schedule that was down over its tick at 20 s, and returns at 25 s', () => {
+  async function returnWith(options: ScheduleOptions) {
+    let timing: ScheduleOptions = { cron: '20 * * * * *' };
+    const service = await newService((...args) => startWith(timing)(...args));
+    await service.run.perform(await service.join('a'));
+    await service.run.runFor(25_000);
+    timing = options;
+    return service;
+  }
+
+  it.each<[ScheduleOptions, string[]]>([
+    [{ cron: '15 * * * * *' }, ['a 20', 'a 75']],
+    [{ cron: '15 * * * * *', catchUp: 'all' }, ['a 20', 'a 75']],
+    [{ cron: '15 * * * * *', catchUp: 'skip' }, ['a 75']],
+    [{ cron: '22 * * * * *' }, ['a 22', 'a 82']],
+    [{ cron: '30 * * * * *' }, ['a 30']],
+    [{ cron: '@daily', timeZone: 'Asia/Tokyo' }, ['a 20']],
+    [{ everyMs: 3_600_000 }, ['a 20']],
+  ])('with %j runs %j', async (options, expected) => {
+    const { run, runs, join } = await returnWith(options);
+    await join('a');
+    await run.runFor(60_000);
+    expect(runs).toEqual(expected);
+  });
+
+  it('with another timing keeps that tick through a pause, a failure and another leader', async () => {
+    const { run, runs, join, read } = await returnWith({ cron: '@daily' });
+    const control = controlSchedule(run.client, PATH);
+    await run.perform(() => control.pause());
+    const stop = await join('a', () => Promise.reject(new Error('planned')));
+    await run.perform(() => control.resume());
+    await run.runFor(200);
+    await run.perform(stop);
+    expect((await read())?.nextRun).toEqual(at(20));
+    await join('b');
+    await run.runFor(10_000);
+    expect([runs, (await read())?.nextRun]).toEqual([['a 20', 'b 20'], at(86_400)]);
+  });
 });
 
 describe('readSchedule', () => {
