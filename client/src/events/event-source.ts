@@ -11,6 +11,10 @@ import { ListenerList } from '../listener-list.ts';
 import { debugLogger, type Logger, log } from '../logger.ts';
 import { checkEventName } from '../usage-warnings.ts';
 import { type EventArgumentsOf, type EventName, Listenable, type ListenerOf, removable } from './listenable.ts';
+import { endsNodeWait } from './node-waits.ts';
+
+/** The event for which Node's `events.once` and `events.on` listen in place of `error`. */
+const OWN_FAILURE = Symbol('own failure');
 
 const defaultLogger = debugLogger('zookeeper:listener');
 
@@ -55,8 +59,9 @@ export class EventSource<Events extends EventArgumentsOf<Events>> extends Listen
     if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
     // Node's `events.once` and `events.on` listen for `error` on whatever they are given.
     if (this.#names !== undefined && name !== 'error') checkEventName(name, this.#names);
-    const listeners = this.#listeners.get(name) ?? new ListenerList<Listener>();
-    this.#listeners.set(name, listeners);
+    const event = endsNodeWait(name, listener) ? OWN_FAILURE : name;
+    const listeners = this.#listeners.get(event) ?? new ListenerList<Listener>();
+    this.#listeners.set(event, listeners);
     const entry = listeners.add(listener as Listener);
     return () => void entry.remove();
   }
@@ -84,6 +89,11 @@ export class EventSource<Events extends EventArgumentsOf<Events>> extends Listen
       if (result !== undefined) working.push(result);
     }
     await Promise.all(working);
+  }
+
+  /** @internal Rejects Node's waits for any event. It is for a failure of the source's own work, and not of a program's. */
+  failWaits(error: unknown): void {
+    for (const listener of this.#listeners.get(OWN_FAILURE) ?? []) listener(error);
   }
 
   /** @internal Receives what a listener has thrown, with the event that it was called for. */

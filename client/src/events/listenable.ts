@@ -60,6 +60,8 @@ export abstract class Listenable<Events extends EventArgumentsOf<Events>> {
       // The source may wait for an async listener, and reports its rejection.
       return listener(...args);
     };
+    // `endsNodeWait` goes by it.
+    if (name === 'error') Object.defineProperty(onEvent, 'name', { value: listener.name });
     const remove = this.#keep(name, listener, this.#on(name, onEvent));
     return remove;
   }

@@ -59,6 +59,7 @@ export class RecipeEvents<Events extends AnyErrorEvents & EventArgumentsOf<Event
     const client = this.#client;
     if (client.lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
     const origin = incident === undefined ? this.name : toEntry(this.name, incident);
+    if (incident === undefined) this.failWaits(error);
     if (!this.has('error')) return client.reportError(error, origin);
     publishCaught(error, origin);
     if (incident !== undefined) client.log('warn', () => toFailureEntry(error, origin, 'heard'));

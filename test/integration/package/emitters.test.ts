@@ -98,3 +98,82 @@ it.each(Object.entries(ROWS))(
     expect(removed).not.toHaveBeenCalled();
   },
 );
+
+it('only a queue and a latch have a pause that Node could call', () => {
+  const pausing = Object.values({ ...zk, ...recipes }).filter(({ prototype }) => prototype?.on && prototype.pause);
+  expect(pausing.map(({ name }) => name).sort()).toEqual(['JobQueue', 'LeaderLatch']);
+});
+
+it('a slow reader of events.on neither pauses nor resumes a queue, but a listener can', async () => {
+  await using server = await TestingServer.start();
+  await using client = await zk.connect(server.connectString);
+  const queue = new recipes.JobQueue(client, PATH);
+  const loop = on(queue, 'done', { highWaterMark: 1 });
+  queue.work(() => 1);
+  for (let count = 0; count < 4; count++) await (await queue.add(count)).result();
+  await new Promise((resolve) => queue.once('done', () => resolve(queue.pause())) && queue.add(4));
+  for (let count = 0; count < 5; count++) await loop.next();
+  // Writes keep their order.
+  await queue.add(5);
+  expect(await queue.isPaused()).toBe(true);
+});
+
+it('a slow reader of events.on neither pauses nor resumes a latch', async () => {
+  await using server = await TestingServer.start();
+  await using client = await zk.connect(server.connectString);
+  const latch = new recipes.LeaderLatch(client, PATH);
+  const loop = on(latch, 'leader', { highWaterMark: 1 });
+  latch.start();
+  for (let count = 0; count < 3; count++) {
+    latch.resume();
+    await latch.leadership();
+    expect(await latch.getParticipants()).toHaveLength(1);
+    await latch.pause();
+  }
+  for (let count = 0; count < 3; count++) await loop.next();
+  await expect(latch.leadership({ timeoutMs: 100 })).rejects.toMatchObject({ name: 'AcquireTimeoutError' });
+});
+
+it.each(Object.entries(ROWS).filter(([, [, event]]) => event !== 'error'))(
+  "Node's waits on %s and on its client outlast a failure of the program's code",
+  async (_, [make, event, cause]) => {
+    await using server = await TestingServer.start({ extendedTypesEnabled: true });
+    await using client = await zk.connect(server.connectString);
+    client.on('error', () => undefined);
+    const source = make(client);
+    const remove = source.on(event, () => {
+      remove();
+      throw new Error('planned');
+    });
+    const heard = [once(source, event), on(source, event).next()];
+    const closed = once(client, 'lifecycle');
+    await expect(Promise.all([...heard, cause(source, client)])).resolves.toHaveLength(3);
+    await client.close();
+    expect(await closed).toEqual(['STOPPED']);
+  },
+);
+
+it("Node's waits hear of a failed job, whose error still reaches the program", async () => {
+  await using server = await TestingServer.start();
+  await using client = await zk.connect(server.connectString);
+  const queue = new recipes.JobQueue(client, PATH);
+  const errors = [];
+  // Node's own listener has this name too.
+  client.on('error', function errorHandler({ message }) {
+    errors.push(message);
+  });
+  const heard = [once(queue, 'failed'), on(queue, 'failed').next()];
+  queue.work(fails, { attempts: 2, retryPauseMs: 1 });
+  await queue.add(1, { id: 'a' });
+  expect(await Promise.all(heard)).toMatchObject([[{ id: 'a' }, {}], { value: [{ id: 'a' }, {}] }]);
+  expect(errors).toEqual(['planned', 'planned']);
+});
+
+it("Node's wait rejects if the recipe's own work fails", async () => {
+  await using server = await TestingServer.start();
+  await using client = await zk.connect(server.connectString);
+  client.on('error', () => undefined);
+  await client.create(PATH, { parents: true, acl: zk.READ_ACL });
+  const latch = new recipes.LeaderLatch(client, PATH).start();
+  await expect(once(latch, 'leader')).rejects.toMatchObject({ code: 'NO_AUTH' });
+});
