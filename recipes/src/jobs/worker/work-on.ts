@@ -15,8 +15,8 @@ import type { RunningJob } from './running-job.ts';
  * `job.signal` unsubscribes, and the job is then not done.
  * @inline
  */
-export type JobHandler<T, Result> = (
-  job: Job<T>,
+export type JobHandler<T, Result, Data> = (
+  job: Job<T, Data>,
 ) => Result | ObservableOf<Result> | PromiseLike<Result | ObservableOf<Result>>;
 
 /** Resolves when the call is over, or when its job was taken away. Never rejects. */
