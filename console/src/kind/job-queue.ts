@@ -282,7 +282,7 @@ async function plan(source: Source, { name, id, state }: Action): Promise<Plan> 
         carryOut: () => use((queue) => queue.resume(WRITE_LIMIT)),
       };
     case 'retry-all': {
-      const latest = await use((queue) => queue.getJobs('failed', { signal }));
+      const latest = await use((queue) => queue.getJobs('failed', { limit: 100, signal }));
       const count = failed - latest.filter(isCancelled).length;
       if (count <= 0) throw new Refusal(409, `${path} has no failed jobs${failed > 0 ? ' but cancelled ones' : ''}.`);
       const which = `${failed > latest.length ? 'up to ' : ''}${counted(count, 'failed job')}`;

@@ -26,8 +26,6 @@ type Name = keyof typeof JOBS_SYNTAX;
 type Action = (queue: Queue, signal: AbortSignal) => Promise<Answer>;
 
 const READING: readonly Name[] = ['status', 'list', 'find', 'get', 'schedules'];
-/** As for `list`. */
-const FOUND_BY_DEFAULT = 100;
 
 export async function runJobs(typed: Arguments, access: ClientAccess): Promise<Answer> {
   const call = toCall('jobs', JOBS_SYNTAX, typed.words.length > 0 ? typed : { ...typed, words: ['/', 'queues'] });
@@ -81,7 +79,7 @@ async function toAction(call: Call<Exclude<Name, 'queues'>>, access: ClientAcces
         );
     }
     case 'find': {
-      const limit = limitFlag(call) ?? FOUND_BY_DEFAULT;
+      const limit = limitFlag(call) ?? Number.POSITIVE_INFINITY;
       return (queue, signal) =>
         withFilter(queue, { matches, states: JOB_STATES, signal }, async (options) => {
           let jobs: JobInfo<Uint8Array>[] = [];

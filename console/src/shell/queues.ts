@@ -17,7 +17,8 @@ const CHILDREN_MAX = 10_000;
 
 export async function listQueues(scope: Scope, root: string, limit: number | undefined): Promise<Answer> {
   const queues = [];
-  for (const path of (await findQueues(scope, root)).slice(0, limit)) {
+  for (const path of await findQueues(scope, root)) {
+    if (queues.length === limit) break;
     try {
       queues.push(await readQueue(scope, path));
     } catch (error) {

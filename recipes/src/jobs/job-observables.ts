@@ -3,19 +3,22 @@ import { Observable } from 'rxjs';
 import { ClientClosedError } from 'zookeeper-client-ts';
 import { onAbort } from 'zookeeper-client-ts/internal';
 import { toObservable } from '../call/to-observable.ts';
+import type { Jsonified } from '../json/jsonified.ts';
 import type { JobInfo } from './inspect/job-info.ts';
 import type { JobQueue } from './job-queue.ts';
 import { storesOfQueues } from './store/job-store.ts';
 
-export type JobEvent<T, Result = unknown> =
-  | { readonly type: 'done'; readonly job: JobInfo<T, Result>; readonly result: Result }
-  | { readonly type: 'retrying' | 'failed'; readonly job: JobInfo<T, Result>; readonly error: unknown };
+export type JobEvent<T, Result = unknown, Data = Jsonified<T>> =
+  | { readonly type: 'done'; readonly job: JobInfo<T, Result, Data>; readonly result: Jsonified<Result> }
+  | { readonly type: 'retrying' | 'failed'; readonly job: JobInfo<T, Result, Data>; readonly error: unknown };
 
 /**
  * The events `done`, `retrying` and `failed` of this object, from the subscription on. Completes when the queue or its
  * client is closed. A later subscription fails.
  */
-export function jobEvents$<T, Result>(queue: JobQueue<T, Result>): Observable<JobEvent<T, Result>> {
+export function jobEvents$<T, Result, Data = Jsonified<T>>(
+  queue: JobQueue<T, Result, Data>,
+): Observable<JobEvent<T, Result, Data>> {
   return new Observable((subscriber) => {
     subscriber.add(queue.on('done', (job, result) => subscriber.next({ type: 'done', job, result })));
     subscriber.add(queue.on('retrying', (job, error) => subscriber.next({ type: 'retrying', job, error })));
@@ -35,6 +38,9 @@ export function jobEvents$<T, Result>(queue: JobQueue<T, Result>): Observable<Jo
 }
 
 /** What `watchJob` yields. Each subscription follows the job on its own, and unsubscribing ends that. */
-export function watchJob$<T, Result>(queue: JobQueue<T, Result>, id: string): Observable<JobInfo<T, Result>> {
+export function watchJob$<T, Result, Data = Jsonified<T>>(
+  queue: JobQueue<T, Result, Data>,
+  id: string,
+): Observable<JobInfo<T, Result, Data>> {
   return toObservable(() => queue.watchJob(id));
 }

@@ -71,6 +71,73 @@ await jobs.add('', { retryPauseMs: () => 1 });
 await jobs.setSchedule('name', { everyMs: 1 }, '', { key: 'key' });
 // @ts-expect-error
 await jobs.removeAll('running');
+
+import { bytes, type DeadLetter, type HeldJob, type Job, type JobInfo, type Jsonified, schedule, type Serializer } from './index.js';
+import { jobEvents$, messages$, watchJob$ } from './rx.js';
+type Same<A, B> = (<X>() => X extends A ? 1 : 2) extends <X>() => X extends B ? 1 : 2 ? true : false;
+type Json = string | number | null | Json[] | { [key: string]: Json };
+interface Tree { at: Date; children: Tree[] }
+interface Mail { readonly to: string; at: Date }
+const same: true[] = [] as (
+  | Same<Jsonified<Mail>, { readonly to: string; at: string }>
+  | Same<Jsonified<{ a?: Date; b: [Date | null, 1]; c: URL[]; d: any; e(): void }>, { a?: string; b: [string | null, 1]; c: string[]; d: any }>
+  | Same<Jsonified<Tree>['children'][0]['at'], string>
+  | Same<Jsonified<Json>, Json> | Same<Jsonified<unknown>, unknown> | Same<Jsonified<any>, any> | Same<Jsonified<void>, void>
+  | Same<Jsonified<Buffer>, Buffer> | Same<Jsonified<boolean>, boolean>
+)[];
+const mails = new JobQueue<Mail, Date>(client, '/n');
+const send = async (job: Job<Mail>) => {
+  await job.update(job.data);
+  await job.update({ ...job.data, at: new Date() });
+  job.followUp(mails, job.data);
+  // @ts-expect-error
+  job.data.at.getTime();
+  return new Date(Date.parse(job.data.at));
+};
+mails.work(send, { deadLetters: new JobQueue<DeadLetter<Mail>>(client, '/o') });
+schedule(client, '/s', { everyMs: 1 }, { queue: mails, data: (at) => ({ to: '', at }) });
+const texts: (string | undefined)[] = [
+  await (await mails.add({ to: '', at: new Date() })).result(),
+  await mails.result(''),
+  (await mails.getJob(''))?.data?.at,
+  (await mails.getJobs('done', { where: ({ data }) => data?.at.endsWith('Z') }))[0]?.result,
+  (await mails.getSchedules())[0]?.data?.at,
+];
+mails.on('done', ({ data }, result) => texts.push(data?.at, result));
+for await (const { data } of mails.consume()) texts.push(data.at);
+for await (const { data } of mails.watchJob('')) texts.push(data?.at);
+for (const jobs$ of [messages$(mails).pipe(map(({ data }) => data.at)), watchJob$(mails, '').pipe(map(({ data }) => data?.at))])
+  jobs$.subscribe((at) => texts.push(at));
+jobEvents$(mails).subscribe(({ job }) => texts.push(job.data?.at));
+declare const serializer: Serializer<Mail>;
+const dated = new JobQueue<Mail>(client, '/p', { serializer });
+dated.work(({ data }) => data.at.getTime());
+dated.work((job: Job<Mail, Mail>) => job.update(job.data));
+messages$(dated).subscribe(({ data }) => data.at.getTime());
+jobEvents$(dated).subscribe(({ job }) => job.data?.at.getTime());
+(await new JobQueue(client, '/q', { serializer }).getJob(''))?.data?.at.getTime();
+const raw: JobQueue<Uint8Array> = new JobQueue(client, '/r', { serializer: bytes });
+const anyQueues: JobQueue[] = [jobs, mails, dated, raw];
+const info: JobInfo<unknown> | undefined = await mails.getJob('');
+class Mails extends JobQueue<string> {}
+class DatedMails extends JobQueue<Mail, void, Mail> {}
+class Counted<T, Result> extends JobQueue<T, Result, Jsonified<T>> {}
+class Reminders extends JobQueue<Mail, void, Jsonified<Mail>> {}
+if (info instanceof JobQueue) await info.counts();
+async function generic<T, Result>(data: T, work: (data: T) => Result, handle: (job: Job<T>) => Result): Promise<Result> {
+  const queue: JobQueue<T, Result> = new JobQueue<T, Result>(client, '/t');
+  queue.work(handle);
+  queue.work(async (job) => {
+    await job.update(job.data);
+    await job.update(data);
+    await queue.add(job.data);
+    return work(job.data);
+  });
+  for await (const job of queue.consume()) await (job satisfies HeldJob<T, Result>).complete(work(job.data));
+  return await (await queue.add(data)).result();
+}
+const idOf = <T extends { id: string }>(job: Job<T>): string => job.data.id;
+const withSerializer = <T>(serializer: Serializer<T>): JobQueue<T> => new JobQueue<T>(client, '/u', { serializer });
 `;
 
 const service = ts.createLanguageService({
@@ -122,7 +189,7 @@ it('no method `on` accepts every event name', () => {
   expect(methods.filter(acceptsAll).map(placeOf)).toEqual([]);
 });
 
-it('the compiler refuses a misspelt event or reason, and accepts one listener for several recipes', () => {
+it('the compiler refuses a misspelt event or reason, and knows what JSON leaves of a job', () => {
   expect(service.getSemanticDiagnostics(MAIN).map(({ messageText }) => messageText)).toEqual([]);
 });
 

@@ -100,10 +100,30 @@ describe('a page', () => {
     const added = ids.map((id, priority) => ({ data: '', id, priority, delayMs: priority % 2 }));
     await run.performElsewhere(() => others.addBulk(added.reverse()));
     await run.runFor(1000);
-    const page = async (offset: number) => idsOf(await run.perform(() => jobs.getJobs('waiting', { offset })));
+    const page = async (offset: number) =>
+      idsOf(await run.perform(() => jobs.getJobs('waiting', { offset, limit: 100 })));
     for (const offset of [0, 24_950, 25_950]) expect(await page(offset)).toEqual(ids.slice(offset, offset + 100));
     const listed = countNames(run.client);
     expect([await page(100), listed()]).toEqual([ids.slice(100, 200), 0]);
+  });
+
+  it('has all jobs without a limit, and takes a limit of any size', { tags: ['long'] }, async () => {
+    const { run, jobs } = await withJobs();
+    const ids = numbers(10_050);
+    await run.perform(() => jobs.addBulk(ids.map((id) => ({ data: '', id }))));
+    for (const options of [{}, { where: () => true }, { limit: 20_000 }])
+      expect(idsOf(await run.perform(() => jobs.getJobs('waiting', options)))).toEqual(ids);
+  });
+
+  it.each([
+    ['a backlog', 600, 0],
+    ['a short queue that is refilled', 12, 1],
+  ])('is full while workers finish the jobs of %s', async (_, count, refills) => {
+    const { run, jobs, others } = await withJobs({ partitions: 64 });
+    await run.performElsewhere(() => others.addBulk(numbers(count).map((data) => ({ data }))));
+    await run.performElsewhere(() => others.work((job) => refills && job.followUp(others, ''), { concurrency: 4 }));
+    for (let page = 0; page < 10; page++)
+      expect(await run.perform(() => jobs.getJobs('waiting', { limit: 5 }))).toHaveLength(5);
   });
 
   it('follows the time, although no folder changes', async () => {

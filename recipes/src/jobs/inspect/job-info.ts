@@ -1,4 +1,5 @@
 /** A job as a program reads it. */
+import type { Jsonified } from '../../json/jsonified.ts';
 import { deserialize, type Serializer } from '../../serializer/serializer.ts';
 import type { JobFailure } from '../../work/stored-failure.ts';
 import type { JobCounts } from '../store/listing.ts';
@@ -9,15 +10,15 @@ export type JobState = keyof JobCounts;
 
 export const JOB_STATES: readonly JobState[] = ['waiting', 'delayed', 'running', 'failed', 'done'];
 
-/** A job as the queue has stored it. All times are by the servers' clock. */
-export interface JobInfo<T, Result = unknown> {
+/** A job as the queue has stored it. All times are by the servers' clock. `Data` is as for a `Job`. */
+export interface JobInfo<T, Result = unknown, Data = Jsonified<T>> {
   readonly id: string;
   readonly state: JobState;
   /**
    * Undefined if the serializer can't read it, or if the job is done and had more than 16 KiB. A list also shows jobs
    * that this client may not read: they have no data, result or error, and `addedAt` is their `dueAt`.
    */
-  readonly data: T | undefined;
+  readonly data: Data | undefined;
   readonly priority: number;
   readonly key: string | undefined;
   readonly addedAt: Date;
@@ -40,24 +41,25 @@ export interface JobInfo<T, Result = unknown> {
   readonly worker: string | undefined;
   /** Why the last attempt failed. For a job that is done: why its result could not be stored. */
   readonly error: JobFailure | undefined;
-  readonly result: Result | undefined;
+  readonly result: Jsonified<Result> | undefined;
 }
 
 /** What the znodes of a worker say about the attempt that it runs. */
 export type Attempt = Pick<JobRecord, 'worker' | 'startedAt' | 'progress'>;
 
-export function toInfo<T, Result>(
+export function toInfo<T, Result, Data = Jsonified<T>>(
   serializer: Serializer<T>,
   record: JobRecord,
   state: JobState,
   { worker, startedAt, progress }: Attempt = record,
-): JobInfo<T, Result> {
+): JobInfo<T, Result, Data> {
   const { id, priority, attempts, crashes } = record.ticket;
   const { end } = record;
   return {
     id,
     state,
-    data: toData(serializer, record.data),
+    // The queue's type says what its serializer reads.
+    data: toData(serializer, record.data) as Data | undefined,
     priority,
     key: keyOfRecord(record),
     addedAt: new Date(record.addedAt),
@@ -71,7 +73,7 @@ export function toInfo<T, Result>(
     crashes,
     worker,
     error: record.error,
-    result: toResult<Result>(record),
+    result: toResult<Jsonified<Result>>(record),
   };
 }
 

@@ -5,7 +5,7 @@ import type { QueueBacklog } from '../../work/backlog.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { type Ended, Expiry, LINGER_MS } from '../store/keep.ts';
 import type { Shelf } from '../store/layout.ts';
-import { filledFolders, firstToList, type JobCounts, listAll, sizeOf, toCounts } from '../store/listing.ts';
+import { filledFolders, firstToList, type JobCounts, listAll, sizeOf, toCounts, versionOf } from '../store/listing.ts';
 import { type Claim, Locator } from '../store/locate.ts';
 import { decodeNote, type JobRecord } from '../store/record.ts';
 import { decodeSettings, type JobLimits, NO_LIMITS, type Settings } from '../store/settings.ts';
@@ -17,17 +17,19 @@ import { passedIn } from './passed-times.ts';
 import { dueIn, keptCountOf, listRunning, sectionsOf, shelvesOf, walkState } from './states.ts';
 import { type OwnView, readSynced, type Survey, Surveyor } from './survey.ts';
 
-export interface Located<T, Result> {
-  readonly info: JobInfo<T, Result>;
+export interface Located<T, Result, Data> {
+  readonly info: JobInfo<T, Result, Data>;
   /** That of its claim or ticket. */
   readonly path: string | undefined;
 }
 
 const NO_JOBS: JobCounts = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 };
 const COUNTED: readonly Shelf[] = ['delayed', 'failed', 'done'];
+/** How often a page is read whose jobs move on more quickly than that. */
+const READS_MAX = 8;
 
 /** Each call sees every write that was finished before it, unless the server is read-only. */
-export class JobInspector<T, Result> {
+export class JobInspector<T, Result, Data> {
   readonly #store: JobStore<T>;
   readonly #surveyor: Surveyor;
   readonly #pages = new Pages();
@@ -78,12 +80,12 @@ export class JobInspector<T, Result> {
     return { waiting: waiting + due.count, oldestAt: Number.isFinite(oldest) ? new Date(oldest) : undefined };
   }
 
-  async job(id: string, signal: AbortSignal): Promise<JobInfo<T, Result> | undefined> {
+  async job(id: string, signal: AbortSignal): Promise<JobInfo<T, Result, Data> | undefined> {
     return (await this.find(id, signal))?.info;
   }
 
   /** @param seesLingering whether it also finds a job that is past what the queue keeps */
-  async find(id: string, signal: AbortSignal, seesLingering = false): Promise<Located<T, Result> | undefined> {
+  async find(id: string, signal: AbortSignal, seesLingering = false): Promise<Located<T, Result, Data> | undefined> {
     const survey = await this.#surveyor.read([], signal);
     if (survey === undefined) return undefined;
     const { reader, layout, keep, now, hasWorkers } = survey;
@@ -96,28 +98,38 @@ export class JobInspector<T, Result> {
     return { info: await this.#toInfo(survey, record, state, claim), path: (claim ?? place)?.path };
   }
 
-  async jobs(state: JobState, page: Page, signal: AbortSignal): Promise<JobInfo<T, Result>[]> {
-    const survey = await this.#surveyor.read(shelvesOf(state), signal);
-    if (survey === undefined) return [];
-    const jobs: JobInfo<T, Result>[] = [];
-    for (const group of inGroups(await this.#list(survey, state, page)))
-      for (const job of await this.#read(survey, state, group)) jobs.push(job);
-    return jobs;
+  /** A short page looks like the last. So it is read again if the state has changed, and has had more jobs all along. */
+  async jobs(state: JobState, page: Page, signal: AbortSignal): Promise<JobInfo<T, Result, Data>[]> {
+    let longest: JobInfo<T, Result, Data>[] = [];
+    const enough = Number.isFinite(page.limit) ? page.limit : 1;
+    const isShort = (survey: Survey) => longest.length < Math.min(enough, sizeIn(survey, state) - page.offset);
+    let before: string | undefined;
+    for (let reads = 0; reads < READS_MAX; reads++) {
+      const survey = await this.#surveyor.read(shelvesOf(state), signal);
+      if (survey === undefined) break;
+      const version = state === 'running' ? `${reads}` : versionOf(survey.folders[state]);
+      if (reads > 0 && (version === before || !isShort(survey))) break;
+      before = version;
+      const jobs = await this.#fill(survey, state, page);
+      if (jobs.length >= longest.length) longest = jobs;
+      if (!isShort(survey)) break;
+    }
+    return longest;
   }
 
   /** A page of the jobs that match. It reads no further than that takes. */
   async search(
     state: JobState,
-    where: (job: JobInfo<T, Result>) => boolean,
+    where: (job: JobInfo<T, Result, Data>) => boolean,
     { offset, limit }: Page,
     signal: AbortSignal,
-  ): Promise<JobInfo<T, Result>[]> {
+  ): Promise<JobInfo<T, Result, Data>[]> {
     const { closed } = this.#store;
     // While the client drains, a closed queue still takes calls.
     const stops = closed.aborted ? [signal] : [signal, closed];
     const survey = await this.#surveyor.read(shelvesOf(state), signal);
     if (survey === undefined) return [];
-    const jobs: JobInfo<T, Result>[] = [];
+    const jobs: JobInfo<T, Result, Data>[] = [];
     // A job that moves meanwhile can be in two lists.
     const matched = new Set<string>();
     for await (const group of walkState(survey, state))
@@ -129,8 +141,21 @@ export class JobInspector<T, Result> {
     return jobs;
   }
 
+  /** Later jobs take the places of those that have moved on. Ever more are read at once, to overtake the workers. */
+  async #fill(survey: Survey, state: JobState, page: Page): Promise<JobInfo<T, Result, Data>[]> {
+    // A job that moves meanwhile can be in two lists.
+    const jobs = new Map<string, JobInfo<T, Result, Data>>();
+    for (let { offset, limit } = page; ; offset += limit, limit *= 2) {
+      const entries = await this.#list(survey, state, { offset, limit });
+      for (const group of inGroups(entries))
+        for (const job of await this.#read(survey, state, group))
+          if (jobs.set(job.id, job).size === page.limit) return [...jobs.values()];
+      if (entries.length < limit) return [...jobs.values()];
+    }
+  }
+
   /** Jobs that have changed since the list are left out. */
-  async #read(survey: Survey, state: JobState, entries: readonly Entry[]): Promise<JobInfo<T, Result>[]> {
+  async #read(survey: Survey, state: JobState, entries: readonly Entry[]): Promise<JobInfo<T, Result, Data>[]> {
     const reading = entries.map(async (entry) => {
       const record = await readRecord(survey.reader, survey.layout, entry);
       const isCurrent = record && (entry.claim !== undefined || record.ticket.name === entry.ticket.name);
@@ -151,7 +176,7 @@ export class JobInspector<T, Result> {
     record: JobRecord,
     state: JobState,
     claim?: Claim,
-  ): Promise<JobInfo<T, Result>> {
+  ): Promise<JobInfo<T, Result, Data>> {
     const { serializer } = this.#store;
     if (claim === undefined) return toInfo(serializer, record, state);
     const [holder, znode] = await Promise.all([
@@ -176,6 +201,9 @@ export class JobInspector<T, Result> {
     return layout && znode && (decodeSettings(znode.data.toString()) ?? { isPaused: true, limits: NO_LIMITS });
   }
 }
+
+const sizeIn = (survey: Survey, state: JobState): number =>
+  state === 'running' ? survey.running : Math.min(sizeOf(survey.folders[state]), keptCountOf(survey, state));
 
 function countTickets({ records, running, folders }: Survey): JobCounts {
   const { delayed, failed, done } = folders;

@@ -11,6 +11,7 @@ import { isParked, timeOf } from '../store/ticket.ts';
 
 export interface Page {
   readonly offset: number;
+  /** May be infinite. */
   readonly limit: number;
 }
 
@@ -38,11 +39,10 @@ interface Head {
 }
 
 export const OFFSET_MAX = 100_000;
-export const LIMIT_MAX = 10_000;
 /** About 1.5 MB. One round trip lists so many names, or one folder, and a head has room for at least as many. */
 const BATCH_NAMES = 25_000;
-/** So many names serve every page. */
-const LONG_HEAD_NAMES = OFFSET_MAX + LIMIT_MAX;
+/** So many names serve every page of up to 10,000. A longer head does not stay in memory. */
+const LONG_HEAD_NAMES = OFFSET_MAX + 10_000;
 
 const TIME_PREFIX = /^\w{9}-/;
 const keyOf = (name: string, order: Section['order']): string =>
@@ -50,7 +50,7 @@ const keyOf = (name: string, order: Section['order']): string =>
 
 export class Pages {
   /** By the place of their sections in the last call. */
-  readonly #heads: Head[] = [];
+  readonly #heads: (Head | undefined)[] = [];
 
   /** The names on a page of the sections, which follow each other. */
   async read(reader: Reader, sections: AsyncIterable<Section> | Section[], { offset, limit }: Page): Promise<string[]> {
@@ -61,7 +61,7 @@ export class Pages {
       const { except } = section;
       const end = skip + limit - page.length;
       const head = await headOf(reader, section, end + (except?.count ?? 0), this.#heads[place]);
-      this.#heads[place++] = head;
+      this.#heads[place++] = head.names.length > LONG_HEAD_NAMES ? undefined : head;
       const names = except === undefined ? head.names : head.names.filter((name) => !except.has(name));
       page = page.concat(names.slice(skip, end));
       if (page.length === limit) break;

@@ -15,10 +15,10 @@ import { demandJob } from './demand-job.ts';
 import type { JobInfo } from './job-info.ts';
 import type { JobInspector } from './job-inspector.ts';
 
-export interface WatchScope<T, Result> {
+export interface WatchScope<T, Result, Data> {
   readonly client: CuratorFramework;
   readonly path: string;
-  readonly inspector: JobInspector<T, Result>;
+  readonly inspector: JobInspector<T, Result, Data>;
   /** Ends the loop with its reason. */
   readonly signal: AbortSignal | undefined;
   /** Ends it normally. */
@@ -27,8 +27,8 @@ export interface WatchScope<T, Result> {
 
 const DONE = { done: true, value: undefined } as const;
 
-export class JobWatch<T, Result> implements AsyncIterator<JobInfo<T, Result>, undefined> {
-  readonly #scope: WatchScope<T, Result>;
+export class JobWatch<T, Result, Data> implements AsyncIterator<JobInfo<T, Result, Data>, undefined> {
+  readonly #scope: WatchScope<T, Result, Data>;
   readonly #id: string;
   readonly #loop: RecipeLoop;
   readonly #watches: OneShotWatches;
@@ -40,7 +40,7 @@ export class JobWatch<T, Result> implements AsyncIterator<JobInfo<T, Result>, un
   /** Calls of `next` take turns. It never rejects. */
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(scope: WatchScope<T, Result>, id: string) {
+  constructor(scope: WatchScope<T, Result, Data>, id: string) {
     this.#scope = scope;
     this.#id = id;
     this.#isClose = toCloseTest(scope.client);
@@ -48,7 +48,7 @@ export class JobWatch<T, Result> implements AsyncIterator<JobInfo<T, Result>, un
     this.#watches = new OneShotWatches(scope.client, this.#loop.wake);
   }
 
-  next(): Promise<IteratorResult<JobInfo<T, Result>, undefined>> {
+  next(): Promise<IteratorResult<JobInfo<T, Result, Data>, undefined>> {
     const next = this.#last.then(() => this.#next());
     this.#last = next.catch(() => undefined);
     return next;
@@ -64,7 +64,7 @@ export class JobWatch<T, Result> implements AsyncIterator<JobInfo<T, Result>, un
     this.#watches.removeAll();
   };
 
-  async #next(): Promise<IteratorResult<JobInfo<T, Result>, undefined>> {
+  async #next(): Promise<IteratorResult<JobInfo<T, Result, Data>, undefined>> {
     const { client, inspector, signal, closed } = this.#scope;
     const ending = this.#ending.signal;
     if (ending.aborted) return DONE;
@@ -87,7 +87,7 @@ export class JobWatch<T, Result> implements AsyncIterator<JobInfo<T, Result>, un
     }
   }
 
-  async #step(): Promise<Next<JobInfo<T, Result>>> {
+  async #step(): Promise<Next<JobInfo<T, Result, Data>>> {
     const { path, inspector } = this.#scope;
     // A record's path is the same for any number of partitions.
     const paths = [new JobLayout(path, 1).recordOf(this.#id), ...(this.#path === undefined ? [] : [this.#path])];

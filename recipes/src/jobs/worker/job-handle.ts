@@ -1,5 +1,6 @@
 /** The object that a program gets for a job. Programs may take it apart or spread it, so all its members are its own. */
 import { type CallLimit, checkLimit } from '../../call/limited-call.ts';
+import type { Jsonified } from '../../json/jsonified.ts';
 import type { HeldJob, Job } from './job.ts';
 
 /** What stands behind the handle. */
@@ -14,7 +15,7 @@ export interface Attempt<Result> extends Pick<Job<unknown>, 'signal' | 'followUp
 
 export class JobHandle<T, Result> implements HeldJob<T, Result> {
   readonly id: string;
-  data: T;
+  data: Jsonified<T>;
   readonly key: string | undefined;
   readonly attempt: number;
   readonly token: bigint;
@@ -23,7 +24,7 @@ export class JobHandle<T, Result> implements HeldJob<T, Result> {
   declare readonly signal: AbortSignal;
   readonly #of: Attempt<Result>;
   /** While updates are under way: the stored data, and then theirs, in the order of the calls. `data` is the last. */
-  #versions: { readonly data: T }[] | undefined;
+  #versions: { readonly data: Jsonified<T> }[] | undefined;
 
   /** All handles share one getter. V8 keeps a getter of its own, and with it the job, until a full collection. */
   static readonly #signalProperty: PropertyDescriptor = {
@@ -35,11 +36,12 @@ export class JobHandle<T, Result> implements HeldJob<T, Result> {
 
   constructor(
     of: Attempt<Result>,
-    fields: Pick<Job<T>, 'id' | 'data' | 'key' | 'attempt' | 'token' | 'trace' | 'schedule'>,
+    fields: Pick<Job<T, T>, 'id' | 'data' | 'key' | 'attempt' | 'token' | 'trace' | 'schedule'>,
   ) {
     this.#of = of;
     this.id = fields.id;
-    this.data = fields.data;
+    // The queue's type says what its serializer reads.
+    this.data = fields.data as Jsonified<T>;
     this.key = fields.key;
     this.attempt = fields.attempt;
     this.token = fields.token;
@@ -54,7 +56,7 @@ export class JobHandle<T, Result> implements HeldJob<T, Result> {
   readonly snooze: Job<T>['snooze'] = (pauseMs) => this.#of.snooze(pauseMs);
   readonly update: Job<T>['update'] = async (data, options = {}) => {
     checkLimit('update(data, options)', options);
-    await this.#of.limit('update', options, this.#show(data, this.#of.update(data)));
+    await this.#of.limit('update', options, this.#show(data as Jsonified<T>, this.#of.update(data)));
   };
   readonly complete = (result: Result, options?: CallLimit) =>
     this.#of.limit('complete', options, this.#of.complete(result));
@@ -68,7 +70,7 @@ export class JobHandle<T, Result> implements HeldJob<T, Result> {
   }
 
   /** Sets `data` at once, and takes it back if it is not stored. */
-  async #show(data: T, stored: Promise<void>): Promise<void> {
+  async #show(data: Jsonified<T>, stored: Promise<void>): Promise<void> {
     this.#versions ??= [{ data: this.data }];
     const [versions, own] = [this.#versions, { data }];
     versions.push(own);
