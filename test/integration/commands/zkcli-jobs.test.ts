@@ -166,6 +166,14 @@ describe('zkcli jobs', () => {
     ]);
   });
 
+  it('lists and finds all jobs, unless it has a limit', async () => {
+    await using queue = new JobQueue<string>(client, '/many');
+    await queue.addBulk(Array.from({ length: 130 }, () => ({ data: 'acme' })));
+    const answers = await asJson('jobs /many list waiting', 'jobs /many find acme', 'jobs /many find acme -limit 101');
+    await queue.destroy();
+    expect(answers.map(({ jobs }) => jobs.length)).toEqual([130, 130, 101]);
+  });
+
   it('lists the queues, and takes --limit and --json anywhere', async () => {
     await using first = new JobQueue(client, '/app/a');
     await using second = new JobQueue(client, '/app/deep/b');
