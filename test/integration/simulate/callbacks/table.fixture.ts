@@ -7,6 +7,7 @@ export const PLACES = [...WORK_PLACES, ...LISTENER_PLACES, ...FUNCTION_PLACES];
 
 /** Published names without a row, by the reason. */
 export const WITHOUT_ROW: Record<string, RegExp> = {
+  'it only describes the values that Jsonified changes': /^Parsed\b/,
   'a port stands for the machine': /^(Clock|Timer|Transport|Connection|ConnectionHandler|Ports)\./,
   'it is the random source of the client': /\(_?random\)$|^RetryContext\.random$/,
   'a program passes on what it has got from us':
