@@ -53,7 +53,11 @@ async function ours(port: number, countsEvents: boolean): Promise<System> {
     });
   const client = await connect(`${host}:${port}`, { sessionTimeoutMs: 40_000, ...(ports && { ports }) });
   const queueAt = (name: string) =>
-    new JobQueue<JobData, string>(client, `/${name}`, { maxBacklog: BACKLOG_MAX, keepDone: { count: KEPT_RESULTS } });
+    new JobQueue<JobData, string>(client, `/${name}`, {
+      maxBacklog: BACKLOG_MAX,
+      maxBacklogBytes: Number.POSITIVE_INFINITY,
+      keepDone: { count: KEPT_RESULTS },
+    });
   return {
     close: () => client.close(),
     eventBytes: () => eventBytes,

@@ -39,6 +39,39 @@ describe('a job queue', () => {
     expect(ran.filter(keyOf)).toEqual(numbers.filter(keyOf));
   });
 
+  it('the default limits in bytes neither remove nor count the finished jobs of the release', {
+    timeout: 120_000,
+  }, async () => {
+    const { released, current } = versions;
+    const large = 'x'.repeat(900_000);
+    await using server = await TestingServer.start();
+    await using client = await current.connect(server.connectString);
+    await using oldClient = await released.connect(server.connectString);
+    const handler = ({ data }) => (data === 'good' ? large : Promise.reject(new Error('planned')));
+    const runAll = async (queue, data, count) => {
+      const jobs = await queue.addBulk(Array.from({ length: count }, () => ({ data })));
+      await Promise.allSettled(jobs.map((job) => job.result()));
+      return jobs.map(({ id }) => id);
+    };
+    const old = open({ ...released, client: oldClient });
+    old.work(handler, { attempts: 1 });
+    const oldIds = await runAll(old, 'good', 45);
+    await runAll(old, large, 80);
+    await old.close();
+
+    await using queue = open({ ...current, client });
+    queue.work(handler);
+    await runAll(queue, 'good', 45);
+    // 37 of the new results fit into 32 MiB.
+    await expect.poll(() => queue.counts(), { timeout: 30_000 }).toMatchObject({ done: 45 + 37, failed: 80 });
+    for (const id of oldIds) expect(await queue.result(id)).toHaveLength(large.length);
+
+    await using limited = new current.JobQueue(client, PATH, { keepDone: { bytes: 10_000_000 } });
+    await queue.close();
+    limited.work(handler);
+    await expect.poll(() => limited.counts(), { timeout: 30_000 }).toMatchObject({ done: 11, failed: 80 });
+  });
+
   it.each(FULL_QUEUES.filter(({ keys, fill }) => keys === 40 && fill === 'in bulk'))(
     'a current worker drains a queue that a released producer has filled: %j',
     async (each) => {

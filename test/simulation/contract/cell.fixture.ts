@@ -1,6 +1,7 @@
 /** One row in one situation: makes the call, judges its outcome, and looks for what it has left. */
 import { getEventListeners } from 'node:events';
 import { inspect } from 'node:util';
+import { PartialBulkError } from 'zookeeper-recipes-ts';
 import type { Clause, Outcome } from './kinds.fixture.ts';
 import type { Options, Row } from './row.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
@@ -17,6 +18,8 @@ export type Contention = 'free' | 'brief' | 'lasting';
 export const BRIEF_MS = 50;
 
 const ABORTED = new Error('aborted');
+/** A call on many jobs that may have changed some has the signal's reason as its cause. */
+const isAborted = (error: unknown) => (error instanceof PartialBulkError ? error.cause : error) === ABORTED;
 
 interface Settled {
   readonly outcome: Outcome;
@@ -88,7 +91,7 @@ export class Cell {
           this.problems.push(`resolved to ${inspect(value, { depth: 1 })}`);
         settle('result', value);
       },
-      (error) => settle(error === ABORTED ? 'aborted' : (error?.code ?? error?.name), error),
+      (error) => settle(isAborted(error) ? 'aborted' : (error?.code ?? error?.name), error),
     );
     if (this.#contention === 'brief') void stage.sleep(BRIEF_MS).then(() => this.unblock());
   }

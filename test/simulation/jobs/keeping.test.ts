@@ -1,6 +1,6 @@
 /** What a queue keeps: limits in bytes, jobs past their retention, and the results of those who added them. */
 import { describe, expect, it } from 'vitest';
-import { type Logger, OPEN_ACL, Permission } from 'zookeeper-client-ts';
+import { OPEN_ACL, Permission } from 'zookeeper-client-ts';
 import type { Job, JobQueueOptions } from 'zookeeper-recipes-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { numbers } from '../../support/recipes/queue.fixture.ts';
@@ -239,44 +239,5 @@ describe('a limit in bytes', () => {
       await add(2000, 'replace'),
     ];
     expect(outcomes).toEqual(['JOB_QUEUE_FULL', 'added', 'ignored', 'replaced', 'JOB_QUEUE_FULL']);
-  });
-});
-
-describe('without a limit in bytes', { tags: ['long'] }, () => {
-  const LARGE = 'x'.repeat(900_000);
-  async function withWarnings(options: JobQueueOptions<string> = {}) {
-    const warnings: string[] = [];
-    const nothing = () => undefined;
-    const warn = (line: string) => void (line.includes('planned') || warnings.push(line));
-    const logger: Logger = { debug: nothing, info: nothing, error: nothing, warn };
-    return { ...(await withJobs(options, { logger })), warnings };
-  }
-
-  it('a worker warns once of large results', async () => {
-    const { run, jobs, warnings } = await withWarnings();
-    jobs.work(() => LARGE);
-    for (const count of [40, 30, 10]) {
-      await run.perform(() => jobs.addBulk(numbers(count).map((data) => ({ data }))));
-      await run.runFor(70_000);
-      expect(warnings).toHaveLength(count === 40 ? 0 : 1);
-    }
-    expect(warnings[0]).toMatch(/^JobQueue \/jobs: \d+ done jobs take about \d+ MiB .*set keepDone.bytes/);
-  });
-
-  it('a producer warns of a large backlog, and a worker when it has failed', async () => {
-    const { run, jobs, warnings } = await withWarnings();
-    await run.perform(() => jobs.addBulk(numbers(75).map(() => ({ data: LARGE }))));
-    jobs.work(() => Promise.reject('planned'), { attempts: 1 });
-    await run.runFor(10_000);
-    expect(warnings).toEqual([expect.stringContaining('maxBacklogBytes'), expect.stringContaining('keepFailed.bytes')]);
-  });
-
-  it('one large job among many small ones causes no warning', async () => {
-    const { run, jobs, others, warnings } = await withWarnings();
-    await run.performElsewhere(() => others.addBulk(numbers(500).map((data) => ({ data }))));
-    await run.perform(() => jobs.add(LARGE));
-    jobs.work(({ data }) => data, { concurrency: 20 });
-    await run.runFor(70_000);
-    expect(warnings).toEqual([]);
   });
 });

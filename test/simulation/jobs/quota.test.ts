@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { JobOptions } from 'zookeeper-recipes-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
+import { UNREADABLE } from '../../support/recipes/full-queue.fixture.ts';
 import { numbers } from '../../support/recipes/queue.fixture.ts';
 import { ageZnodes } from '../../support/simulator/old-age.ts';
 import { NO_JOBS, newJobs, treeAt, withJobs } from './jobs.fixture.ts';
@@ -42,6 +43,8 @@ describe('a full queue', () => {
     await run.performElsewhere(() => others.resume());
     if (fill === 'one by one' || fill === 'in bulk') {
       await setQuota(run, limit, limit === 'count' ? 200 : 12_000);
+      // `addBulk` adds nothing if it sees that the quota is too small.
+      await run.performElsewhere(() => run.other.setACL('/zookeeper/quota/jobs/zookeeper_limits', UNREADABLE));
       const fillUp = async () => {
         if (fill === 'in bulk') return await others.addBulk(numbers(500).map(toJob));
         for (const { data, ...options } of numbers(500).map(toJob)) await others.add(data, options);

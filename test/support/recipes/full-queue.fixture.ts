@@ -1,6 +1,6 @@
 /** A job queue under a hard quota, on a real server that enforces it. */
 import { expect } from 'vitest';
-import { type CuratorFramework, connect } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, OPEN_ACL, Permission } from 'zookeeper-client-ts';
 import { JobQueue } from 'zookeeper-recipes-ts';
 
 export interface FullQueue {
@@ -28,6 +28,8 @@ export const FULL_QUEUES: readonly FullQueue[] = QUOTAS.flatMap((quota) =>
   [0, 1, 40].flatMap((keys) => (['one by one', 'in bulk'] as const).map((fill) => ({ ...quota, keys, fill }))),
 );
 
+export const UNREADABLE = OPEN_ACL.map((entry) => ({ ...entry, perms: Permission.WRITE }));
+
 const OFFERED = 1_000;
 const PATIENCE = { timeout: 60_000, interval: 20 };
 const ignore = () => undefined;
@@ -46,6 +48,8 @@ export async function checkFullQueue(
   await using producer = new producers.JobQueue<number>(producing, path, { partitions: 4 });
   await producer.resume();
   await setQuota(admin, chroot + path, { limit, max });
+  // `addBulk` adds nothing if it sees that the quota is too small.
+  if (fill === 'in bulk') await admin.setACL(`/zookeeper/quota${chroot}${path}/zookeeper_limits`, UNREADABLE);
 
   const keyOf = (number: number) => (keys === 0 ? undefined : `key ${number % keys}`);
   const jobs = upTo(OFFERED).map((data) => ({ data, key: keyOf(data) }));

@@ -1,85 +1,85 @@
-/** Follows the bytes of the done or the failed jobs: exactly if they have a limit, and otherwise by rare samples. */
+/** Finds the done or the failed jobs that exceed their limit in bytes. */
 import { Reader } from '../../requests/reader.ts';
-import type { Ended } from '../store/keep.ts';
-import { type Folder, listAll, NAMES_PER_MS, sizeOf, versionOf } from '../store/listing.ts';
-import { BytesWarning, HEADER_BYTES, MUCH_BYTES, RECORD_BYTES_MAX, recordBytes } from '../store/stored-bytes.ts';
+import type { Keep } from '../store/keep.ts';
+import { type Folder, type Listed, NAMES_PER_MS, sizeOf, sum, versionOf } from '../store/listing.ts';
+import {
+  createdIn,
+  HEADER_BYTES,
+  listTickets,
+  notedBytes,
+  RECORD_BYTES_MAX,
+  recordBytes,
+} from '../store/stored-bytes.ts';
 import { readPrefixed } from '../store/ticket.ts';
 import type { MaintenanceScope } from './scope.ts';
 
-const STATS_MAX = 256;
-/** Without a limit, jobs whose number has not doubled are sampled so rarely. */
-const SAMPLE_INTERVAL_MS = 60_000;
+const READS_MAX = 1_024;
 
 export class KeptBytes {
-  /** The newest ticket that exceeds the limit, together with the younger ones. It must go, and so must all older ones. */
-  newestSurplus: string | undefined;
+  /** The tickets that exceed the limit together with the younger ones, the very oldest last. */
+  surplus: Listed[] = [];
   readonly #scope: MaintenanceScope;
-  readonly #state: Ended;
-  readonly #limit: number;
-  readonly #warning = new BytesWarning();
+  readonly #reader: Reader;
+  readonly #keep: Keep;
   /** By the ticket. A record does not change while its ticket exists. */
   #sizes = new Map<string, number>();
-  /** The folders as they were last read, and when to do so again, by the monotonic clock. */
-  #version = '';
+  /** The folders as they were last measured, and the bytes that they had. */
+  #measured = { folders: [] as readonly Folder[], bytes: Number.POSITIVE_INFINITY };
+  /** They are not measured again before this time, by the monotonic clock. */
   #readAt = Number.NEGATIVE_INFINITY;
-  /** With so many jobs, the next sample does not wait. */
-  #suspectCount = 0;
 
-  constructor(scope: MaintenanceScope, state: Ended, limit: number) {
+  constructor(scope: MaintenanceScope, keep: Keep) {
     this.#scope = scope;
-    this.#state = state;
-    this.#limit = limit;
+    this.#reader = new Reader(scope.client);
+    this.#keep = keep;
   }
 
   /** Resolves to the time after which it must be called again, even if nothing changes. */
   async update(folders: readonly Folder[]): Promise<number> {
-    const { client } = this.#scope;
-    const isLimited = Number.isFinite(this.#limit);
-    const count = sizeOf(folders);
-    if (count * RECORD_BYTES_MAX <= (isLimited ? this.#limit : MUCH_BYTES)) {
-      this.newestSurplus = undefined;
-      return Number.POSITIVE_INFINITY;
+    const { clock } = this.#scope.client;
+    if (this.#bytesMaxOf(folders) <= this.#keep.bytes) this.surplus = [];
+    else if (versionOf(folders) !== versionOf(this.#measured.folders)) {
+      const waitMs = this.#readAt - clock.now();
+      if (waitMs > 0) return waitMs;
+      this.#measured = { folders, bytes: await this.#measure(folders) };
+      this.#readAt = clock.now() + sizeOf(folders) / NAMES_PER_MS;
     }
-    const version = versionOf(folders);
-    if (version === this.#version || this.#warning.isQuiet(client)) return Number.POSITIVE_INFINITY;
-    const waitMs = this.#readAt - client.clock.now();
-    if (waitMs > 0 && (isLimited || count < this.#suspectCount)) return waitMs;
-    await (isLimited ? this.#measure(folders) : this.#sample(folders));
-    this.#version = version;
-    this.#readAt = client.clock.now() + Math.max(count / NAMES_PER_MS, isLimited ? 0 : SAMPLE_INTERVAL_MS);
     return Number.POSITIVE_INFINITY;
   }
 
-  async #sample(folders: readonly Folder[]): Promise<void> {
-    const { client, layout } = this.#scope;
-    const jobBytes = await this.#warning.check({ client, layout, kind: this.#state, folders });
-    this.#suspectCount = Math.min(2 * sizeOf(folders), MUCH_BYTES / jobBytes);
+  /** Supposes that each job which was not measured is of the largest size. So small jobs are listed rarely. */
+  #bytesMaxOf(folders: readonly Folder[]): number {
+    const measured = this.#measured;
+    const newJobs = folders.map((now) => {
+      const created = createdIn([now]) - createdIn(measured.folders.filter(({ folder }) => folder === now.folder));
+      // The counter wraps.
+      return created >= 0 ? Math.min(created, now.size) : now.size;
+    });
+    return Math.min(sizeOf(folders) * RECORD_BYTES_MAX, measured.bytes + sum(newJobs) * RECORD_BYTES_MAX);
   }
 
-  async #measure(folders: readonly Folder[]): Promise<void> {
-    const names = (await listAll(new Reader(this.#scope.client), folders)).sort().reverse();
-    const sizes = new Map<string, number>();
-    let surplus: string | undefined;
-    let total = 0;
-    for (let from = 0; from < names.length && surplus === undefined; from += STATS_MAX) {
-      const reading = names.slice(from, from + STATS_MAX).map(async (name) => ({
-        name,
-        bytes: this.#sizes.get(name) ?? (await this.#bytesOf(name)),
-      }));
-      for (const { name, bytes } of await Promise.all(reading)) {
-        sizes.set(name, bytes);
-        total += bytes;
-        if (total > this.#limit) surplus ??= name;
-      }
-    }
+  async #measure(folders: readonly Folder[]): Promise<number> {
+    const tickets = (await listTickets(this.#reader, folders)).sort((a, b) => (a.name < b.name ? 1 : -1));
+    const sizes = new Map(tickets.map(({ name }) => [name, this.#sizes.get(name) ?? Number.NaN]));
+    const unread = tickets.filter(({ name }) => !this.#sizes.has(name));
+    const read = async (ticket: Listed) => sizes.set(ticket.name, await this.#bytesOf(ticket));
+    while (unread.length > 0) await Promise.all(unread.splice(0, READS_MAX).map(read));
     this.#sizes = sizes;
-    this.newestSurplus = surplus;
+    let total = 0;
+    this.surplus = tickets.filter(({ name }) => {
+      const bytes = sizes.get(name) ?? 0;
+      total += bytes;
+      return bytes > 0 && total > this.#keep.bytes;
+    });
+    return total;
   }
 
-  async #bytesOf(name: string): Promise<number> {
+  /** 0 for a job that the limit does not concern. */
+  async #bytesOf(listed: Listed): Promise<number> {
     const { client, layout } = this.#scope;
-    const ticket = readPrefixed(name);
-    if (ticket === undefined) return 0;
+    const noted = await notedBytes(this.#reader, listed);
+    const ticket = noted > 0 || this.#keep.isDefault ? undefined : readPrefixed(listed.name);
+    if (ticket === undefined) return noted;
     return (await recordBytes(client, layout.recordOf(ticket.id))) ?? ticket.kib * 1024 + HEADER_BYTES;
   }
 }

@@ -42,16 +42,20 @@ export class JobNotFoundError extends ZooKeeperError {
   }
 }
 
-/** The queue has as many unfinished jobs as `maxBacklog` or `maxBacklogBytes` allows. The job was not added. */
+const FULL = {
+  maxBacklog: 'unfinished jobs: start more workers, add fewer jobs or add them later',
+  maxBacklogBytes: 'bytes of unfinished jobs: start more workers, add fewer jobs or add them later',
+  maxFailedBytes: "bytes of failed jobs: call retryAll('failed') or removeAll('failed')",
+};
+
+/** The queue holds as much as `maxBacklog`, `maxBacklogBytes` or `maxFailedBytes` allows. Nothing was added. */
 export class JobQueueFullError extends ZooKeeperError {
   override readonly name = 'JobQueueFullError';
   override readonly code = 'JOB_QUEUE_FULL';
 
-  /** @param option the limit that was reached; `maxBacklog` is its value */
-  constructor(path: string, maxBacklog: number, option: 'maxBacklog' | 'maxBacklogBytes' = 'maxBacklog') {
-    const remedy = `start more workers, add the job later, or raise ${option}`;
-    const unit = option === 'maxBacklog' ? 'unfinished jobs' : 'bytes of unfinished jobs';
-    super(`${path} would have more than ${maxBacklog} ${unit}: ${remedy}`, { path });
+  /** @param option the limit that was reached; `max` is its value */
+  constructor(path: string, max: number, option: 'maxBacklog' | 'maxBacklogBytes' | 'maxFailedBytes' = 'maxBacklog') {
+    super(`${path} would have more than ${max} ${FULL[option]}, or raise ${option}`, { path });
   }
 }
 

@@ -12,6 +12,7 @@ import type { Reader } from '../../requests/reader.ts';
 import type { JobLayout } from './layout.ts';
 import { type Folder, filledFolders, listAll, sizeOf } from './listing.ts';
 import type { JobRecord } from './record.ts';
+import { MIB } from './stored-bytes.ts';
 import { withTime } from './ticket.ts';
 
 export type Ended = 'done' | 'failed';
@@ -22,15 +23,17 @@ export interface Keep {
   readonly count: number;
   readonly ageMs: number;
   readonly bytes: number;
+  /** The program has set no limit. Only then `bytes` spares the jobs whose tickets have no size: see `stored-bytes.ts`. */
+  readonly isDefault?: boolean;
 }
 
 /** Only the worker knows the sizes of the jobs. */
-export type StoredKeep = Omit<Keep, 'bytes'>;
+export type StoredKeep = Pick<Keep, 'count' | 'ageMs'>;
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 
 export const DEFAULT_KEEP: Readonly<Record<Ended, Keep>> = {
-  done: { count: 10_000, ageMs: 86_400_000, bytes: NO_LIMIT },
+  done: { count: 10_000, ageMs: 86_400_000, bytes: 32 * MIB, isDefault: true },
   failed: { count: NO_LIMIT, ageMs: NO_LIMIT, bytes: NO_LIMIT },
 };
 

@@ -1,29 +1,20 @@
 /**
- * How many bytes the records of jobs take on the servers. No znode has that sum, and a ticket only has the data's size
- * in whole KiB. So the rest comes from the stats of records, at one request each.
+ * How many bytes the records of jobs take on the servers. No znode has that sum. A ticket's name has the size of the data
+ * in whole KiB, and a finished ticket holds the size of its record.
+ *
+ * A finished ticket may also be empty. Its job was stored without a default limit in bytes, and counts towards none.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { toEntry } from '../../lifecycle/error-events.ts';
-import { Reader } from '../../requests/reader.ts';
-import type { Ended } from './keep.ts';
+import type { Reader } from '../../requests/reader.ts';
 import type { JobLayout } from './layout.ts';
-import { type Folder, firstToList, listAll, sizeOf, sum } from './listing.ts';
-import { readPrefixed, readTicket, type Ticket } from './ticket.ts';
+import { type Folder, firstToList, type Listed, listFolder, sizeOf, sum } from './listing.ts';
+import { readPrefixed, readTicket } from './ticket.ts';
 
+export const MIB = 2 ** 20;
 /** No record is larger. */
-export const RECORD_BYTES_MAX = 2 ** 20;
+export const RECORD_BYTES_MAX = MIB;
 /** No record is smaller. */
 export const HEADER_BYTES = 100;
-
-/** Undefined if the record is gone, or if this client may not see it. */
-export async function recordBytes(client: CuratorFramework, path: string): Promise<number | undefined> {
-  try {
-    return (await client.checkExists(path))?.dataLength;
-  } catch (error) {
-    if (hasCode(error, 'NO_AUTH')) return undefined;
-    throw error;
-  }
-}
 
 /** An amount of unfinished jobs, and the bytes of their records. */
 export interface Backlog {
@@ -31,87 +22,98 @@ export interface Backlog {
   readonly bytes: number;
 }
 
-/** Some jobs of a queue. */
+const unlessHidden = (error: unknown) => (hasCode(error, 'NO_AUTH') ? undefined : Promise.reject(error));
+
+/** It costs a request. Undefined if the record is gone, or if this client may not see it. */
+export async function recordBytes(client: CuratorFramework, path: string): Promise<number | undefined> {
+  return (await client.checkExists(path).catch(unlessHidden))?.dataLength;
+}
+
+/** What a finished ticket says of its record. 0 if it is empty, gone or hidden. */
+export async function notedBytes(reader: Reader, { folder, name }: Listed): Promise<number> {
+  const bytes = Number((await reader.data(`${folder}/${name}`).catch(unlessHidden))?.data.toString());
+  return bytes > 0 ? Math.min(bytes, RECORD_BYTES_MAX) : 0;
+}
+
+export async function listTickets(reader: Reader, folders: readonly Folder[]): Promise<Listed[]> {
+  const listing = folders.map(async (each) =>
+    (await listFolder(reader, each)).map((name) => ({ folder: each.folder, name })),
+  );
+  return (await Promise.all(listing)).flat();
+}
+
+/** How many children the folders have ever got. A `cversion` counts each creation and each deletion. */
+export const createdIn = (folders: readonly Folder[]): number =>
+  sum(folders.map(({ stat }) => (stat.cversion + stat.numChildren) / 2));
+
+/** The unfinished or the failed jobs of a queue. */
 export interface Stock {
   readonly client: CuratorFramework;
+  readonly reader: Reader;
   readonly layout: JobLayout;
-  readonly kind: Ended | 'unfinished';
+  readonly kind: 'unfinished' | 'failed';
   readonly folders: readonly Folder[];
 }
 
-/** A record that exceeds its ticket by more has got its result since the list. */
-const UNFINISHED_REST_BYTES_MAX = 32 * 1024;
+/** So many jobs are measured exactly. Of more, so many are read. */
+const SAMPLES = { unfinished: 64, failed: 1_024 };
+/** By so much a record exceeds what its ticket says, unless it has an error or a result. */
+const USUAL_REST_BYTES_MAX = 2 * 1024;
+const REST_BYTES_MAX = 32 * 1024;
 
-/** Lists all the tickets. It is exact for up to `samples` jobs. */
-export async function measureBytes({ client, layout, kind, folders }: Stock, samples: number): Promise<number> {
-  const names = await listAll(new Reader(client), folders);
-  const tickets = names.flatMap((name) => readTicket(name) ?? readPrefixed(name) ?? []);
-  // A job that is done may have lost its data.
-  const known = ({ kib }: Ticket) => (kind === 'done' ? 0 : kib * 1024);
-  const restMax = kind === 'unfinished' ? UNFINISHED_REST_BYTES_MAX : RECORD_BYTES_MAX;
-  const sampling = draw(tickets, samples, client.random).map(async (ticket) => {
-    const bytes = await recordBytes(client, layout.recordOf(ticket.id));
-    return bytes === undefined ? [] : [Math.min(Math.max(bytes - known(ticket), HEADER_BYTES), restMax)];
+/**
+ * Jobs are spread evenly, so some folders of a long queue stand for all. A few large jobs can mislead such a sample.
+ * @param doubtedFrom if the sample suggests so many bytes, all folders are listed
+ */
+export async function measureBytes(stock: Stock, doubtedFrom: number): Promise<number> {
+  const { client, reader, kind, folders } = stock;
+  const measure = async (some: readonly Folder[]) =>
+    await (kind === 'failed' ? failedBytes : unfinishedBytes)(stock, await listTickets(reader, some));
+  if (doubtedFrom > 0 && firstToList(folders).length < folders.length) {
+    const shuffled = folders.map((folder) => ({ ...folder, rank: client.random() })).sort((a, b) => a.rank - b.rank);
+    const sample = firstToList(shuffled);
+    const bytes = ((await measure(sample)) * sizeOf(folders)) / sizeOf(sample);
+    if (bytes < doubtedFrom) return bytes;
+  }
+  return await measure(folders);
+}
+
+async function unfinishedBytes({ client, reader, layout }: Stock, listed: readonly Listed[]): Promise<number> {
+  const jobs = listed.flatMap(({ folder, name }) => {
+    const ticket = readTicket(name) ?? readPrefixed(name);
+    return ticket === undefined ? [] : [{ folder, name, id: ticket.id, known: ticket.kib * 1024 }];
   });
-  const rests = (await Promise.all(sampling)).flat();
-  const rest = rests.length === 0 ? HEADER_BYTES : sum(rests) / rests.length;
-  return Math.round(sum(tickets.map(known)) + rest * tickets.length);
+  const restOf = async ({ folder, name, id, known }: (typeof jobs)[number]) => {
+    const rest = ((await recordBytes(client, layout.recordOf(id))) ?? 0) - known;
+    // A job that has ended since the list may have got a large result, and would stand for many.
+    const hasMoved = rest > USUAL_REST_BYTES_MAX && !(await reader.has(`${folder}/${name}`));
+    return hasMoved ? HEADER_BYTES : Math.min(Math.max(rest, HEADER_BYTES), REST_BYTES_MAX);
+  };
+  return sum(jobs.map(({ known }) => known)) + (await estimateSum(jobs, SAMPLES.unfinished, () => 1, restOf));
 }
 
-/** Up to `count` of the items, by chance. */
-function draw<Item>(items: readonly Item[], count: number, random: () => number): Item[] {
-  const rest = [...items];
-  const drawn: Item[] = [];
-  while (drawn.length < count && rest.length > 0) {
-    const index = Math.floor(random() * rest.length);
-    drawn.push(rest[index] as Item);
-    rest[index] = rest.at(-1) as Item;
-    rest.pop();
-  }
-  return drawn;
+function failedBytes({ reader }: Stock, listed: readonly Listed[]): Promise<number> {
+  const weightOf = ({ name }: Listed) => 1 + (readPrefixed(name)?.kib ?? 0);
+  return estimateSum(listed, SAMPLES.failed, weightOf, (ticket) => notedBytes(reader, ticket));
 }
 
-/** Done, failed and unfinished jobs of this size each still fit into the 160 MiB of the chart's server. */
-export const MUCH_BYTES = 50 * 2 ** 20;
-/** What a server needs for a job beside the data of its record: two znodes, and their names. */
-export const ZNODES_BYTES = 470;
-const WARNING_INTERVAL_MS = 3_600_000;
-/** A few samples are cheap. One large job among them misleads, so many more confirm a warning. */
-const SAMPLES = { first: 16, confirming: 1_024 };
-const REMEDIES = {
-  done: 'set keepDone.bytes for the workers, or return smaller results',
-  failed: 'set keepFailed.bytes for the workers, or retry or remove these jobs',
-  unfinished: 'set maxBacklogBytes for the producers, or start more workers',
-};
-
-/** Warns of jobs that take much of the servers' memory, and have no limit in bytes. */
-export class BytesWarning {
-  #warnedAt = Number.NEGATIVE_INFINITY;
-
-  /** Whether the last warning is so recent that no check is needed. */
-  isQuiet({ clock }: CuratorFramework): boolean {
-    return clock.now() - this.#warnedAt < WARNING_INTERVAL_MS;
+/** Cuts the items into runs of about equal weight, and reads the last of each. So no heavy item is missed. */
+async function estimateSum<Item>(
+  items: readonly Item[],
+  samples: number,
+  weightOf: (item: Item) => number,
+  read: (item: Item) => Promise<number>,
+): Promise<number> {
+  const weights = items.map(weightOf);
+  const step = items.length > samples ? sum(weights) / samples : 0;
+  const runs: Promise<number>[] = [];
+  let run = 0;
+  for (const [index, weight] of weights.entries()) {
+    run += weight;
+    if (run < step && index < items.length - 1) continue;
+    const factor = run / weight;
+    runs.push(read(items[index] as Item).then((value) => value * factor));
+    run = 0;
   }
-
-  /** Resolves to the estimated bytes of one job. */
-  async check(stock: Stock): Promise<number> {
-    const { client, layout, kind } = stock;
-    const count = sizeOf(stock.folders);
-    const estimate = async (folders: readonly Folder[], samples: number) =>
-      ZNODES_BYTES + (await measureBytes({ ...stock, folders }, samples)) / Math.max(sizeOf(folders), 1);
-    const shuffled = draw(stock.folders, stock.folders.length, client.random);
-    let jobBytes = ZNODES_BYTES + HEADER_BYTES;
-    if (count * jobBytes < MUCH_BYTES) {
-      jobBytes = await estimate(firstToList(shuffled, 4 * SAMPLES.first), SAMPLES.first);
-      if (count * jobBytes >= MUCH_BYTES) jobBytes = await estimate(firstToList(shuffled), SAMPLES.confirming);
-    }
-    if (count * jobBytes < MUCH_BYTES) return jobBytes;
-    this.#warnedAt = client.clock.now();
-    const size = `about ${Math.round((count * jobBytes) / 2 ** 20)} MiB`;
-    const what = `${count} ${kind} jobs take ${size} of the servers' memory, and no limit in bytes is set`;
-    client.log('alert', () =>
-      toEntry({ recipe: 'JobQueue', path: layout.path }, { what: `${what}: ${REMEDIES[kind]}` }),
-    );
-    return jobBytes;
-  }
+  return sum(await Promise.all(runs));
 }
