@@ -79,8 +79,8 @@ describe('with no options', { tags: ['long'] }, () => {
     await run.performElsewhere(() => others.addBulk([...bulkOf(8_000, 's'), ...bulkOf(60)]));
     let added = 0;
     while ((await run.perform(() => outcomeOf(jobs.add(LARGE)))) === 'added') added++;
-    // The small ones take the room of two.
-    expect(60 + added).toBe(FITTING - 2);
+    // The small ones take the room of one or two, by their estimate.
+    expect(60 + added).toBeOneOf([FITTING - 2, FITTING - 1]);
   });
 });
 

@@ -80,7 +80,7 @@ describe('a call that stops halfway', () => {
   };
   const CASES = Object.keys(CALLS).flatMap((call) => Object.keys(STOPS).map((why) => [call, why] as const));
 
-  it.each(CASES)('%s says how far it has come before %s', async (call, why) => {
+  it.each(CASES)('%s says how far it has come before %s', { tags: ['long'] }, async (call, why) => {
     const world = await withJobs();
     const { run, jobs, others } = world;
     const failed = () => numbers(4).flatMap((folder) => run.childrenAt(`/jobs/failed/${folder}`)).length;
