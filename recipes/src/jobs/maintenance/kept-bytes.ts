@@ -9,6 +9,7 @@ import {
   notedBytes,
   RECORD_BYTES_MAX,
   recordBytes,
+  SMALL_RECORD_BYTES,
 } from '../store/stored-bytes.ts';
 import { readPrefixed } from '../store/ticket.ts';
 import type { MaintenanceScope } from './scope.ts';
@@ -37,7 +38,7 @@ export class KeptBytes {
   /** Resolves to the time after which it must be called again, even if nothing changes. */
   async update(folders: readonly Folder[]): Promise<number> {
     const { clock } = this.#scope.client;
-    if (this.#bytesMaxOf(folders) <= this.#keep.bytes) this.surplus = [];
+    if (Math.min(this.#bytesMaxOf(folders), this.#bytesMaxByDefault(folders)) <= this.#keep.bytes) this.surplus = [];
     else if (versionOf(folders) !== versionOf(this.#measured.folders)) {
       const waitMs = this.#readAt - clock.now();
       if (waitMs > 0) return waitMs;
@@ -56,6 +57,13 @@ export class KeptBytes {
       return created >= 0 ? Math.min(created, now.size) : now.size;
     });
     return Math.min(sizeOf(folders) * RECORD_BYTES_MAX, measured.bytes + sum(newJobs) * RECORD_BYTES_MAX);
+  }
+
+  /** A folder's version counts its large jobs. So a queue of small ones is never listed. */
+  #bytesMaxByDefault(folders: readonly Folder[]): number {
+    if (!this.#keep.isDefault) return Number.POSITIVE_INFINITY;
+    const large = sum(folders.map(({ size, stat }) => Math.min(size, stat.version >>> 0)));
+    return Math.min(sizeOf(folders), this.#keep.count) * SMALL_RECORD_BYTES + large * RECORD_BYTES_MAX;
   }
 
   async #measure(folders: readonly Folder[]): Promise<number> {

@@ -13,6 +13,8 @@ import { readPrefixed, readTicket } from './ticket.ts';
 export const MIB = 2 ** 20;
 /** No record is larger. */
 export const RECORD_BYTES_MAX = MIB;
+/** So many records of this size as a queue keeps by default fit its limit. Each larger done one writes to its ticket's folder. */
+export const SMALL_RECORD_BYTES = 3 * 1024;
 /** No record is smaller. */
 export const HEADER_BYTES = 100;
 
