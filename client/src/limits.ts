@@ -36,9 +36,6 @@ export const STALE_PATHS_BYTES_MAX = 10 * MIB;
 /** A large tree gets room for all its paths. Its load would else start over before it ends. */
 export const stalePathsBytesMax = (znodes: number): number => Math.max(STALE_PATHS_BYTES_MAX, 2 * ITEM_BYTES * znodes);
 
-/** The warnings that are remembered. Beyond it, a warning may be repeated. */
-export const WARNED_BYTES_MAX = MIB;
-
 /** Whether a call with so many bytes of data may join those that wait. */
 export const mayWait = (waitingBytes: number, dataBytes: number): boolean =>
   waitingBytes < WAITING_BYTES_MIN || waitingBytes < waitingBytesMax() * (dataBytes === 0 ? 1 + WAITING_RESERVE : 1);

@@ -1,33 +1,6 @@
 /** Refuses the mistakes that types can't prevent, such as an unknown option, with an error that names the remedy. */
-import { emitWarning } from 'zookeeper-protocol-ts/internal';
 import { InvalidArgumentError } from './errors.ts';
-import { ITEM_BYTES, WARNED_BYTES_MAX } from './limits.ts';
 import { habitsOf, suggestName } from './name-suggestions.ts';
-
-const warned = new Set<string>();
-let warnedBytes = 0;
-
-type AnyFunction = (...args: never[]) => unknown;
-
-/**
- * Emits one process warning (`process.on('warning')`, `--trace-warnings`, `--no-warnings`), and never throws. A mistake
- * that a call can refuse gets an error instead.
- * @param above the function whose callers the stack begins with
- */
-export function warnOfMistake(message: string, above: AnyFunction = warnOfMistake): void {
-  if (warned.has(message)) return;
-  // Warnings that name a path are unbounded in number.
-  if (warnedBytes >= WARNED_BYTES_MAX) {
-    warned.clear();
-    warnedBytes = 0;
-  }
-  warnedBytes += ITEM_BYTES + message.length;
-  warned.add(message);
-  const warning = new Error(message);
-  warning.name = 'ZooKeeperWarning';
-  Error.captureStackTrace(warning, above);
-  emitWarning(warning);
-}
 
 /** The names of the options of a call. */
 export interface OptionNames extends ReadonlySet<string> {

@@ -53,6 +53,7 @@ export const DEFAULT_FRAME_LIMITS: FrameLimits = {
   rootBytes: 0,
   defaultDataBytes: 0,
   aclOf: () => [],
+  toStored: (_, data) => data,
 };
 
 /** Calls `run` that many microtasks later. */

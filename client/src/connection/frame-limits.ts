@@ -10,6 +10,8 @@ export interface FrameLimits {
   readonly defaultDataBytes: number;
   /** What a znode gets that is created without an ACL. */
   aclOf(path: string): readonly Acl[];
+  /** What a write sends for this data, if the client compresses by default. Otherwise the data itself. */
+  toStored(path: string, data: Uint8Array): Uint8Array | Promise<Uint8Array>;
 }
 
 /** The member of a client that holds its {@link FrameLimits}. */

@@ -21,7 +21,7 @@ import type { PutOptions } from './producer/producer.ts';
  * in both cases. If the client is closed, others get the messages even while callbacks still run.
  *
  * ```ts
- * await using jobs = new DistributedQueue(client, '/queues/jobs', { serializer: json<Job>(), keepPaths: true });
+ * await using jobs = new DistributedQueue(client, '/queues/jobs', { serializer: json<Job>() });
  * await jobs.put(job);
  * for await (const message of jobs.consume({ signal, prefetch: 32 })) {
  *   await handle(message.value);

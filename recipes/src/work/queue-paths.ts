@@ -1,17 +1,32 @@
-/** Creates the paths of Curator's queues, by their option `keepPaths`. */
-import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { REPEATABLE, warnOfMistake } from 'zookeeper-client-ts/internal';
+/** Creates the paths of queues, and keeps them out of the folders of job queues. */
+import { type CuratorFramework, hasCode, joinPath, nameOf, parentOf } from 'zookeeper-client-ts';
+import { REPEATABLE } from 'zookeeper-client-ts/internal';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 
-/** Creates the path if it is missing: as a container, or persistent as Curator does. New parents are always containers. */
+/** Consumers of all versions ignore a child of the queue that has this prefix. */
+export const MARK_PREFIX = 'producer-';
+
+const JOB_FOLDERS = /^(jobs|running|keys|workers|waiting|delayed|blocked|done|failed|layout-2)$/;
+const OTHER_JOB_CHILDREN = /^(active|lookout|repair|intake-\d+|producer-[\da-f-]{36})$/;
+
+/** Whether a job queue owns its child of this name (`jobs/store/layout.ts`). */
+export const isOfJobQueue = (name: string): boolean => JOB_FOLDERS.test(name) || OTHER_JOB_CHILDREN.test(name);
+
+/**
+ * Creates the path if it is missing: persistent as Curator does, or as a container if `keepPaths` is false. New parents
+ * are always containers.
+ * @throws RecipeStateError as {@link refuseInnerQueue}
+ */
 export async function createQueuePath(
   client: CuratorFramework,
   path: string,
   keepPaths: boolean | undefined,
   signal?: AbortSignal,
 ): Promise<void> {
-  if (!keepPaths) return await client.createContainers(path, { signal });
   // An existing path needs no right to create.
   if ((await client.checkExists(path, { signal })) !== undefined) return;
+  await refuseInnerQueue(client, path, signal);
+  if (keepPaths === false) return await createTemporary(client, path, signal);
   await client
     .create(path, { data: '', compressed: false, containers: true, signal, ...REPEATABLE })
     .catch((error: unknown) => {
@@ -19,16 +34,44 @@ export async function createQueuePath(
     });
 }
 
-let hasWarned = false;
-
-/** A running queue misses a path that it had. Warns once for the process, unless the program has chosen. */
-export function warnOfLostPath(path: string, keepPaths: boolean | undefined): void {
-  if (hasWarned || keepPaths !== undefined) return;
-  hasWarned = true;
-  warnOfMistake(
-    `${path}, which a running queue uses, is gone: the server has deleted it when it was empty, or a client has. A new ` +
-      "path lacks the ACLs, a queue's item names start anew, and Java's queues fail without an error. To keep a queue's " +
-      'paths, pass { keepPaths: true } wherever you construct it; the server then deletes the present ones one last ' +
-      'time. To accept this and silence the warning, pass { keepPaths: false }',
-  );
+/** The server deletes only a container that has had a child. So this one gets a child for the length of a transaction. */
+async function createTemporary(client: CuratorFramework, path: string, signal?: AbortSignal): Promise<void> {
+  const { op } = client;
+  const child = joinPath(path, MARK_PREFIX);
+  await client.createContainers(path, { signal });
+  await client
+    .transaction([op.create(child, { data: '', compressed: false }), op.delete(child)], REPEATABLE)
+    .catch((error: unknown) => {
+      // At worst, an empty znode stays.
+      if (!hasCode(error, 'NO_NODE', 'NO_AUTH', 'QUOTA_EXCEEDED', 'SCHEMA_VIOLATION')) throw error;
+    });
 }
+
+/** Whether the znode is the head of a job queue. False if this client may not read it. */
+export async function isJobQueue(client: CuratorFramework, path: string, signal?: AbortSignal): Promise<boolean> {
+  try {
+    return (await client.getData(path, { signal, decompressed: false })).data.indexOf('{"jobQueue":') === 0;
+  } catch (error) {
+    if (hasCode(error, 'NO_NODE', 'NO_AUTH')) return false;
+    throw error;
+  }
+}
+
+/**
+ * For a queue that is about to be created. Most paths cost no request.
+ * @throws RecipeStateError if the path lies in the own folders of a job queue
+ */
+export async function refuseInnerQueue(client: CuratorFramework, path: string, signal?: AbortSignal): Promise<void> {
+  for (let folder = path; folder !== '/'; folder = parentOf(folder)) {
+    const outer = parentOf(folder);
+    if (!isOfJobQueue(nameOf(folder)) || !(await isJobQueue(client, outer, signal))) continue;
+    const problem = `${path} can't be a queue, because ${folder} belongs to the job queue ${outer}`;
+    throw new RecipeStateError(`${problem}: choose a path outside ${folder}`, { path });
+  }
+}
+
+export const innerQueueError = (path: string, inner: string): RecipeStateError =>
+  new RecipeStateError(
+    `the queue ${path} was not destroyed, because the queue ${inner} lies in its folders: destroy that one first`,
+    { path },
+  );

@@ -9,7 +9,7 @@ import { AtLeastOnce } from './at-least-once.ts';
 import { AtMostOnce } from './at-most-once.ts';
 import type { ConsumedQueue, SourceOptions } from './delivery.ts';
 import { ItemSupply } from './item-supply.ts';
-import { KeptFolder } from './kept-folder.ts';
+import { restorePath } from './restore-path.ts';
 
 export interface SuppliedQueue<T>
   extends ConsumedQueue<T>,
@@ -25,8 +25,8 @@ export class ItemSource<T> {
   /** Items that this consumer can't read, and has reported. */
   readonly #unusable = new WeakSet<ItemName>();
   #view: QueueView | undefined;
-  /** The queue's folder, and then that of the locks. */
-  #kept: readonly KeptFolder[] = [];
+  readonly #closing = new AbortController();
+  #restoring: Promise<unknown> | undefined;
   #wake: (() => void) | undefined;
 
   constructor(queue: SuppliedQueue<T>, options: SourceOptions) {
@@ -34,13 +34,7 @@ export class ItemSource<T> {
     this.#options = options;
     this.#user = {
       needsEveryChange: queue.itemsBeforeRefresh !== undefined || queue.msBeforeRefresh !== undefined,
-      onChange: () => this.#onChange(),
-      onFolders: () => {
-        for (const folder of this.#kept) folder.wake();
-      },
-      onUsed: () => {
-        for (const folder of this.#kept) folder.onUsed();
-      },
+      onChange: () => this.#wake?.(),
       onUnknownChildren: queue.reportUnknownChildren,
     };
   }
@@ -52,8 +46,14 @@ export class ItemSource<T> {
     const locks = delivery === 'at-least-once';
     this.#wake = wake;
     const lockPath = locks ? queue.lockPath : undefined;
-    this.#view ??= QueueView.enter(client, { path, order, lockPath, keepPaths }, this.#user);
+    this.#view ??= QueueView.enter(client, { path, order, lockPath }, this.#user);
     const view = this.#view;
+    const { signal } = this.#closing;
+    // A refusal of the locks' folder concerns the program only when a take needs it, and that reports its own error.
+    this.#restoring ??= Promise.all([
+      restorePath(client, path, { keepPaths, signal, onRefused: queue.report }),
+      lockPath && restorePath(client, lockPath, { keepPaths, signal }),
+    ]);
     const claims = new Claims(view, client.clock, {
       itemsBeforeRefresh,
       msBeforeRefresh,
@@ -63,27 +63,12 @@ export class ItemSource<T> {
     });
     const scope = { ...queue, ...this.#options, sessionId: session.sessionId, view };
     const taker = locks ? new AtLeastOnce({ ...scope, client: session.client }) : new AtMostOnce(scope);
-    const onWon = (): void => {
-      for (const folder of this.#kept) folder.onWon();
-    };
-    return new ItemSupply(queue, { claims, taker, prefetch, onWon });
+    return new ItemSupply(queue, { claims, taker, prefetch });
   }
 
   /** Removes the watches. Never rejects. */
   async close(): Promise<void> {
-    const [items, locks] = this.#kept;
-    await Promise.all([
-      this.#view?.exit(this.#user, this.#queue.report),
-      items?.close({ leavesToSweep: false }),
-      locks?.close({ leavesToSweep: true }),
-    ]);
-  }
-
-  #onChange(): void {
-    const view = this.#view;
-    // Until then the consumer is idle, and its lists create the queue's folder.
-    if (this.#kept.length === 0 && view !== undefined && (view.items.size > 0 || view.isLive))
-      this.#kept = view.folders.map((path) => new KeptFolder(this.#queue.client, view, path));
-    this.#wake?.();
+    this.#closing.abort();
+    await Promise.all([this.#view?.exit(this.#user, this.#queue.report), this.#restoring]);
   }
 }

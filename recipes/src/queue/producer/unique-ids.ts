@@ -2,17 +2,19 @@
  * Keeps the ids of a queue unique. A producer checks the existing ids, then sends a transaction that fails if another
  * producer has stored items since. This znode detects the conflict:
  *
- *     <path>-ids      persistent, empty: its version rises with each transaction that stores
+ *     <path>-ids      empty, and a container only for a temporary queue: its version rises with each transaction that stores
  *
  * Its only children are those of the line in which a producer that keeps losing waits for a turn.
  * So consumers have nothing extra to delete, and a crash leaves nothing behind.
  */
-import { type CuratorFramework, hasCode, joinPath, type TransactionOp, ZooKeeperError } from 'zookeeper-client-ts';
-import { atExactVersion, REPEATABLE, shareClasses } from 'zookeeper-client-ts/internal';
+import { type CuratorFramework, joinPath, type Stat, ZooKeeperError } from 'zookeeper-client-ts';
+import { atExactVersion, shareClasses } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { Contest, GateClosed } from '../../value/contest.ts';
 import { Backoff } from '../../waiting/conflict-backoff.ts';
 import { pause } from '../../waiting/pause.ts';
+import type { SameZnode } from '../../work/exactly-once.ts';
+import { createQueuePath } from '../../work/queue-paths.ts';
 import { bySequence, ITEM_PREFIX, type ItemName } from '../item/item-names.ts';
 import { isAmbiguous, isSameId, readId } from '../item/stored-ids.ts';
 import { QueueView, type ViewUser } from '../view/view.ts';
@@ -25,6 +27,8 @@ export class DuplicateIdError extends ZooKeeperError {
 
 shareClasses({ DuplicateIdError });
 
+export const idsPathOf = (queuePath: string): string => `${queuePath}-ids`;
+
 /** The ids in the queue. */
 export interface KnownIds {
   /** Whether {@link has} can answer for this name, without its number. If not, the next look will. */
@@ -32,7 +36,7 @@ export interface KnownIds {
   /** Whether an item has this name, and this exact id if several ids share the name. */
   readonly has: (name: string, id: string | undefined) => boolean;
   /** Fails the transaction that stores new items if another producer has stored some since. */
-  readonly unchanged: TransactionOp;
+  readonly unchanged: SameZnode;
 }
 
 /** Many equal producers often lose a few races in a row. With a turn for each of those, a put would take five times the requests. */
@@ -58,7 +62,7 @@ export class UniqueIds {
     this.#client = client;
     this.#path = path;
     this.#keepPaths = keepPaths;
-    this.#versionPath = `${path}-ids`;
+    this.#versionPath = idsPathOf(path);
     this.#backoff = new Backoff(client);
     this.#contest = new Contest(client, [this.#versionPath], PATIENT);
   }
@@ -89,23 +93,21 @@ export class UniqueIds {
   async #look(names: readonly string[], hasTurn: boolean): Promise<KnownIds> {
     const client = this.#client;
     this.#lookedAt = client.clock.now();
-    this.#view ??= QueueView.enter(
-      client,
-      { path: this.#path, order: bySequence, keepPaths: this.#keepPaths },
-      this.#user,
-    );
+    this.#view ??= QueueView.enter(client, { path: this.#path, order: bySequence }, this.#user);
+    const { stateChanges } = client;
     const view = this.#view;
     // Without the sync, we might still see an item that was acknowledged through another server.
     await client.sync(this.#path);
-    const version = await this.#version(hasTurn);
+    const { version, czxid } = await this.#version(hasTurn);
     // Update the view after reading the version, so that it has all items stored up to that version.
     await view.catchUp();
     const itemsOf = (name: string) => view.items.withLabel(name.slice(ITEM_PREFIX.length));
     const ids = await this.#readIds(view, [...new Set(names.filter(isAmbiguous))].flatMap(itemsOf));
+    const op = atExactVersion(client.op.setData(this.#versionPath, '', { version, compressed: false }));
     return {
       covers: (name) => !isAmbiguous(name) || itemsOf(name).every((item) => ids.has(item)),
       has: (name, id) => itemsOf(name).some((item) => isSameId(ids.get(item), id)),
-      unchanged: atExactVersion(client.op.setData(this.#versionPath, '', { version, compressed: false })),
+      unchanged: { op, czxid, stateChanges },
     };
   }
 
@@ -141,7 +143,7 @@ export class UniqueIds {
     return ids;
   }
 
-  async #version(hasTurn: boolean): Promise<number> {
+  async #version(hasTurn: boolean): Promise<Stat> {
     for (;;) {
       const stat = await this.#client.checkExists(this.#versionPath);
       if (stat?.dataLength) {
@@ -151,12 +153,8 @@ export class UniqueIds {
         });
       }
       if (stat?.numChildren && !hasTurn) throw new GateClosed();
-      if (stat !== undefined) return stat.version;
-      try {
-        await this.#client.create(this.#versionPath, { data: '', compressed: false, containers: true, ...REPEATABLE });
-      } catch (error) {
-        if (!hasCode(error, 'NODE_EXISTS')) throw error;
-      }
+      if (stat !== undefined) return stat;
+      await createQueuePath(this.#client, this.#versionPath, this.#keepPaths);
     }
   }
 }

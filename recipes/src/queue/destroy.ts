@@ -1,0 +1,90 @@
+/**
+ * Removes one of Curator's queues: its items, their locks, and its paths. `errorPath` is another queue, and stays.
+ *
+ * What must always hold: it deletes only what the queue has made. A path with data or with other children stays.
+ */
+import { type CuratorFramework, hasCode, joinPath, type TransactionOp } from 'zookeeper-client-ts';
+import { NO_SESSION, REPEATABLE, tryTransaction } from 'zookeeper-client-ts/internal';
+import { RecipeStateError } from '../lifecycle/recipe-state.ts';
+import { toBatches } from '../requests/batches.ts';
+import { childrenOf } from '../requests/listing.ts';
+import { marksFolderOf } from '../work/exactly-once.ts';
+import { innerQueueError, isJobQueue, MARK_PREFIX } from '../work/queue-paths.ts';
+import { bySequence, readListing } from './item/item-names.ts';
+import { UnreadableItems } from './item/unreadable-items.ts';
+import { idsPathOf } from './producer/unique-ids.ts';
+
+const DELETES_MAX = 1_000;
+/** A requeue moves an item past a list. The limit ends the call beside a producer that never pauses. */
+const PASSES_MAX = 10;
+
+interface DestroyedQueue {
+  readonly path: string;
+  /** What the names of its items begin with. */
+  readonly prefix: string;
+  readonly lockPath?: string;
+}
+
+/** @throws RecipeStateError if a job queue has the path, or another queue lies in this one's folders */
+export async function destroyItems(client: CuratorFramework, queue: DestroyedQueue): Promise<void> {
+  const { path, prefix, lockPath } = queue;
+  const unreadable = new UnreadableItems(client, path).folder;
+  const siblings = [marksFolderOf(path), ...(lockPath === undefined ? [] : [unreadable, idsPathOf(path)])];
+  await client.sync(path);
+  if (await isJobQueue(client, path))
+    throw new RecipeStateError(`${path} is a JobQueue: call its own destroy()`, { path });
+  // Another `lockPath` may be shared with anything.
+  const own = lockPath === `${path}-locks` ? [...siblings, lockPath] : siblings;
+  await Promise.all(own.map((folder) => refuseInner(client, path, folder)));
+  for (let pass = 1; pass <= PASSES_MAX; pass++) {
+    const { items } = readListing(await childrenOf(client, path), { ...bySequence, prefix });
+    if (items.length === 0) break;
+    const names = new Set(items.map(({ name }) => name));
+    await deleteChildren(client, path, names);
+    if (lockPath === undefined) continue;
+    await deleteChildren(client, lockPath, names.intersection(new Set(await childrenOf(client, lockPath))));
+  }
+  if (lockPath !== undefined) {
+    await deleteChildren(client, unreadable, await childrenOf(client, unreadable));
+    await deleteMarks(client, lockPath);
+  }
+  await deleteMarks(client, path);
+  await Promise.all([path, lockPath, ...siblings].map((folder) => folder && deleteFolder(client, folder)));
+}
+
+/** The queue's own znodes there are ephemeral, or have neither data nor children. */
+async function refuseInner(client: CuratorFramework, path: string, folder: string): Promise<void> {
+  if (await isJobQueue(client, folder)) throw innerQueueError(path, folder);
+  const checks = (await childrenOf(client, folder)).map(async (name) => {
+    const child = joinPath(folder, name);
+    const stat = await client.checkExists(child);
+    if (stat?.ephemeralOwner !== NO_SESSION || stat.dataLength + stat.numChildren === 0) return;
+    throw innerQueueError(path, stat.numChildren > 0 ? child : folder);
+  });
+  await Promise.all(checks);
+}
+
+async function deleteMarks(client: CuratorFramework, folder: string): Promise<void> {
+  const isMark = (name: string) => new RegExp(`^${MARK_PREFIX}[\\da-f-]{36}$`).test(name);
+  await deleteChildren(client, folder, (await childrenOf(client, folder)).filter(isMark));
+}
+
+async function deleteChildren(client: CuratorFramework, folder: string, names: Iterable<string>): Promise<void> {
+  const deletes = [...names].map((name): TransactionOp => ({ kind: 'delete', path: joinPath(folder, name) }));
+  for (const batch of toBatches(client, deletes, { opsOf: (op) => [op], countMax: DELETES_MAX })) {
+    const outcome = await tryTransaction(client, batch);
+    if (outcome.kind === 'applied') continue;
+    if (outcome.code !== 'NO_NODE') throw outcome.error;
+    // A consumer has taken one of them.
+    await Promise.all(batch.map(({ path }) => client.delete(path, { quietly: true, ...REPEATABLE })));
+  }
+}
+
+async function deleteFolder(client: CuratorFramework, path: string): Promise<void> {
+  const stat = await client.checkExists(path);
+  if (stat === undefined || stat.dataLength + stat.numChildren > 0 || path === '/') return;
+  const { op } = client;
+  // The write tells running consumers that this is no sweep (`consumer/restore-path.ts`).
+  const outcome = await tryTransaction(client, [op.setData(path, '', { compressed: false }), op.delete(path)]);
+  if (outcome.kind === 'refused' && !hasCode(outcome.error, 'NO_NODE', 'NOT_EMPTY')) throw outcome.error;
+}
