@@ -8,6 +8,7 @@
 import { type CuratorFramework, hasCode, joinPath, type Watcher } from 'zookeeper-client-ts';
 import { bookkeeping, REPEATABLE } from 'zookeeper-client-ts/internal';
 import { childrenOf, listExisting } from '../../requests/listing.ts';
+import { createQueuePath } from '../../work/queue-paths.ts';
 
 export class UnreadableItems {
   readonly #client: CuratorFramework;
@@ -47,7 +48,7 @@ export class UnreadableItems {
   async watch(watcher: Watcher): Promise<Set<string>> {
     for (;;) {
       try {
-        await this.#client.createContainers(this.#folder);
+        await createQueuePath(this.#client, this.#folder, false);
         return new Set((await listExisting(this.#client, this.#folder, { watcher })).children);
       } catch (error) {
         if (hasCode(error, 'NO_AUTH')) return new Set();
