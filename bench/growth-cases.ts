@@ -89,23 +89,23 @@ interface AnyQueue {
 const plain =
   (maxItems?: number): Make<AnyQueue> =>
   (client, path, { keep }) => {
-    const queue = keep(new recipes.DistributedQueue(client, path, { serializer, maxItems, keepPaths: true }));
+    const queue = keep(new recipes.DistributedQueue(client, path, { serializer, maxItems }));
     return { queue, put: () => queue.put('job') };
   };
 const withIds =
   (uniqueIds: boolean): Make<AnyQueue> =>
   (client, path, { keep }) => {
-    const queue = keep(new recipes.DistributedIdQueue(client, path, { serializer, uniqueIds, keepPaths: true }));
+    const queue = keep(new recipes.DistributedIdQueue(client, path, { serializer, uniqueIds }));
     return { queue, put: () => queue.put('job', crypto.randomUUID()) };
   };
 const withPriorities: Make<AnyQueue> = (client, path, { keep }) => {
-  const queue = keep(new recipes.DistributedPriorityQueue(client, path, { serializer, keepPaths: true }));
+  const queue = keep(new recipes.DistributedPriorityQueue(client, path, { serializer }));
   return { queue, put: (index) => queue.put('job', index % 7) };
 };
 const delayed =
   (delayMs: number): Make<AnyQueue> =>
   (client, path, { keep }) => {
-    const queue = keep(new recipes.DistributedDelayQueue(client, path, { serializer, keepPaths: true }));
+    const queue = keep(new recipes.DistributedDelayQueue(client, path, { serializer }));
     return { queue, put: () => queue.put('job', Date.now() + delayMs) };
   };
 

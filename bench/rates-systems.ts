@@ -25,7 +25,7 @@ const LOCK_MS = 10_000;
 
 async function ours(port: number): Promise<System> {
   const client = await connect(`${host}:${port}`);
-  const queueAt = (name: string) => new DistributedQueue(client, `/${name}`, { serializer: string, keepPaths: true });
+  const queueAt = (name: string) => new DistributedQueue(client, `/${name}`, { serializer: string });
   return {
     lock: async (name) => (await new InterProcessMutex(client, `/${name}`).acquire()).release(),
     queue: {

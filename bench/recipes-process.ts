@@ -16,8 +16,7 @@ const [first, second] = await Promise.all([open(), open()]);
 const all = [first, second, ...(await Promise.all(Array.from({ length: 6 }, open)))];
 
 const say = (row: string, figure: number): void => console.log(`${row}\t${figure}`);
-const queueOf = (client: CuratorFramework, path: string) =>
-  new DistributedQueue(client, path, { serializer: string, keepPaths: true });
+const queueOf = (client: CuratorFramework, path: string) => new DistributedQueue(client, path, { serializer: string });
 
 /** Counts what a callback receives. */
 class Arrivals {

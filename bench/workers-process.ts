@@ -6,7 +6,7 @@ import { type Delivery, DistributedQueue, string } from 'zookeeper-recipes-ts';
 
 const [hosts = '', path = '', delivery] = process.argv.slice(2);
 const client = await connect(hosts);
-const queue = new DistributedQueue(client, path, { serializer: string, keepPaths: true });
+const queue = new DistributedQueue(client, path, { serializer: string });
 process.send?.('ready');
 await once(process, 'message');
 queue.onMessage(

@@ -10,7 +10,7 @@ const JOBS_PER_WORKER = 155;
 async function measure(client: CuratorFramework, hosts: string, delivery: string, count: number) {
   const path = `/${delivery}-${count}`;
   let left = count * JOBS_PER_WORKER;
-  await using queue = new DistributedQueue(client, path, { serializer: string, keepPaths: true });
+  await using queue = new DistributedQueue(client, path, { serializer: string });
   await Promise.all(Array.from({ length: left }, (_, index) => queue.put(`${20 + ((index * 13) % 31)}`)));
   const program = new URL('./workers-process.js', import.meta.url);
   const all = Array.from({ length: count }, () => ({ child: fork(program, [hosts, path, delivery]), jobs: 0 }));

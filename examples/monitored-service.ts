@@ -55,7 +55,6 @@ const stopped = Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]
 await using _latch = new LeaderLatch(client, '/shop/master', { id: `${hostname()}:${process.pid}` }).start();
 await using orders = new DistributedQueue(client, '/shop/orders', {
   serializer: tracedSerializer(string),
-  keepPaths: true,
 });
 const ledger = new InterProcessMutex(client, '/shop/ledger');
 orders.onMessage((order) => ledger.using(() => log.info({ order }, 'booked'), { timeoutMs: 30_000 }));

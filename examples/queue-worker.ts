@@ -6,7 +6,7 @@
  *     npx tsx node_modules/curator-ts/examples/queue-worker.ts
  *
  * CONNECT names servers in place of the folder ./data. Jobs are put by
- * `new DistributedQueue(client, '/queues/work', { serializer: json(), keepPaths: true }).put({ id: 'a', workMs: 100 })`.
+ * `new DistributedQueue(client, '/queues/work', { serializer: json() }).put({ id: 'a', workMs: 100 })`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, DistributedQueue, json } from 'curator-ts';
@@ -42,7 +42,6 @@ const FINISH_WITHIN_MS = 20_000;
 await using jobs = new DistributedQueue<Job>(client, '/queues/work', {
   serializer: json<Job>(),
   errorPath: '/queues/work-failed',
-  keepPaths: true,
 });
 jobs.on('error', (error) => console.error(String(error)));
 jobs.onMessage((job, { held }) => work(job, held?.signal), { concurrency: 4, errorMode: 'reject' });

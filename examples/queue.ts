@@ -29,7 +29,6 @@ async function produce(name: string): Promise<void> {
   await using jobs = new DistributedQueue<Job>(client, '/example/jobs', {
     serializer: json<Job>(),
     maxItems: 50,
-    keepPaths: true,
   });
   // Puts that are not awaited one by one are sent together. `flushPuts` waits for all of them.
   for (let count = 1; count <= JOBS_EACH; count++) {
@@ -42,7 +41,7 @@ async function work(): Promise<void> {
   const stopping = new AbortController();
   process.once('SIGTERM', () => stopping.abort());
   await using client = await connect(connectString, OPTIONS);
-  await using jobs = new DistributedQueue<Job>(client, '/example/jobs', { serializer: json<Job>(), keepPaths: true });
+  await using jobs = new DistributedQueue<Job>(client, '/example/jobs', { serializer: json<Job>() });
   try {
     for await (const message of jobs.consume({ signal: stopping.signal, prefetch: 8 })) {
       await new Promise((resolve) => setTimeout(resolve, 5));

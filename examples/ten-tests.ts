@@ -153,7 +153,7 @@ test('a request that is cancelled does not take the lock', async () => {
 // A job must stay in the queue until it is done.
 
 function startWorker(client: CuratorFramework, work: (job: string) => Promise<void>) {
-  const jobs = new DistributedQueue(client, '/jobs', { serializer: string, keepPaths: true });
+  const jobs = new DistributedQueue(client, '/jobs', { serializer: string });
   jobs.onMessage(work); // wrong: jobs.onMessage(work, { delivery: 'at-most-once' });
   return jobs;
 }

@@ -37,7 +37,7 @@ export const queues: Readonly<Record<string, Command>> = {
   /** `put PATH ITEM…`, `consume PATH N [LOCKPATH]` */
   queue: async ({ client, args: [verb, path = '', ...rest] }) => {
     const lockPath = verb === 'consume' ? rest[1] : undefined;
-    await using queue = new DistributedQueue(client, path, { serializer: string, lockPath, keepPaths: true });
+    await using queue = new DistributedQueue(client, path, { serializer: string, lockPath });
     if (verb === 'consume') {
       say('STARTED');
       return await consume(queue, { count: numberAt(rest, 0, 1), isLocking: lockPath !== undefined });
@@ -52,7 +52,7 @@ export const queues: Readonly<Record<string, Command>> = {
 
   /** `put PATH ID ITEM`, `remove PATH ID`, `consume PATH N` */
   idqueue: async ({ client, args: [verb, path = '', ...rest] }) => {
-    await using queue = new DistributedIdQueue(client, path, { serializer: string, keepPaths: true });
+    await using queue = new DistributedIdQueue(client, path, { serializer: string });
     switch (verb) {
       case 'put':
         await queue.put(required(rest, 1), required(rest, 0));
@@ -73,7 +73,6 @@ export const queues: Readonly<Record<string, Command>> = {
     await using queue = new DistributedPriorityQueue(client, path, {
       serializer: string,
       minItemsBeforeRefresh: 0,
-      keepPaths: true,
     });
     if (verb === 'consume') return await consume(queue, { count: numberAt(rest, 0, 1), isLocking: false });
     if (verb !== 'put') throw unknownVerb(verb);
@@ -86,7 +85,7 @@ export const queues: Readonly<Record<string, Command>> = {
 
   /** `put PATH DELAY_MS ITEM …`, `consume PATH N` */
   dqueue: async ({ client, args: [verb, path = '', ...rest] }) => {
-    await using queue = new DistributedDelayQueue(client, path, { serializer: string, keepPaths: true });
+    await using queue = new DistributedDelayQueue(client, path, { serializer: string });
     if (verb === 'consume') return await consume(queue, { count: numberAt(rest, 0, 1), isLocking: false });
     if (verb !== 'put') throw unknownVerb(verb);
     for (const [delayMs, item] of pairsOf(rest)) {

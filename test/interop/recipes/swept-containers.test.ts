@@ -68,9 +68,13 @@ let paths = 0;
 
 const newPath = (): string => `/swept/${++paths}`;
 const untilGone = (path: string) => expect.poll(() => all[0].checkExists(path), PATIENT).toBeUndefined();
-/** A container that has had no child yet is safe from the next sweep. */
+/** The path is a new znode, which has had no child yet. */
 const untilRestored = (path: string) =>
   expect.poll(() => all[0].checkExists(path), PATIENT).toMatchObject({ cversion: 0 });
+
+/** The paths of a stored queue may be containers. */
+const createContainers = (path: string) =>
+  Promise.all([path, `${path}-locks`].map((each) => all[0].createContainers(each)));
 
 async function untilSweep(): Promise<void> {
   const path = newPath();
@@ -79,15 +83,9 @@ async function untilSweep(): Promise<void> {
 }
 
 /** `compete` lets them collide, so that several follow the queue by its events. */
-function startConsumers(
-  clients: readonly CuratorFramework[],
-  path: string,
-  Queue,
-  rank?: () => unknown,
-  keepPaths = false,
-) {
+function startConsumers(clients: readonly CuratorFramework[], path: string, Queue, rank?: () => unknown) {
   const got: string[] = [];
-  const queues = clients.map((client) => new Queue(client, path, { serializer: string, keepPaths }));
+  const queues = clients.map((client) => new Queue(client, path, { serializer: string }));
   for (const queue of queues) queue.onMessage((value) => sleep(20).then(() => got.push(value)));
   const compete = async () => {
     await Promise.all(Array.from({ length: 15 }, () => queues[0].put('ours', rank?.())));
@@ -135,7 +133,7 @@ const REMADE_BY_JAVA = {
     return () => counter.increment().then(() => client.delete(`${path}/counter`));
   },
   'simple-queue': (client, path) => {
-    const queue = new SimpleDistributedQueue(client, path);
+    const queue = new SimpleDistributedQueue(client, path, { keepPaths: false });
     return async (meanwhile) => {
       await Promise.all([meanwhile?.(), queue.offer(Buffer.from('ours'))]);
       expect(String(await queue.take())).toBe(meanwhile ? 'java' : 'ours');
@@ -226,45 +224,43 @@ describe.skipIf(missing !== undefined)("across the server's sweeps", () => {
   });
 
   describe.each([1, 3])('with %i of our clients', (count) => {
-    it.each(PRODUCERS)("the items of Java's %s arrive", async (kind, Queue, rank) => {
+    it.each(PRODUCERS)("the items of Java's %s arrive after a container's last sweep", async (kind, Queue, rank) => {
       const path = newPath();
+      await createContainers(path);
+      await java.open(kind, path);
       const { got, compete, close } = startConsumers(all.slice(0, count), path, Queue, rank);
       for (let round = 0; round < 3; round++) {
         await compete();
-        await untilRestored(path);
-        if (round === 0) await java.open(kind, path);
+        await (round === 0 ? untilRestored(path) : untilSweep());
         await java.use(path);
         await expect.poll(() => got.filter((value) => value === 'java'), PATIENT).toHaveLength(round + 1);
       }
       await close();
     });
 
-    it.each(PRODUCERS)(
-      "with keepPaths, the items of Java's %s wait while none of our consumers runs",
-      async (kind, Queue, rank) => {
-        const path = newPath();
-        for (let round = 0; round < 3; round++) {
-          const { got, compete, close } = startConsumers(all.slice(0, count), path, Queue, rank, true);
-          await compete();
-          await close();
-          expect(got.toSorted()).toEqual([...Array(round === 0 ? 0 : 2).fill('java'), ...Array(15).fill('ours')]);
-          if (round === 0) await java.open(kind, path);
-          await untilSweep();
-          await java.use(path);
-          await java.use(path);
-          // Java puts in the background.
-          await expect.poll(() => all[0].checkExists(path), PATIENT).toMatchObject({ numChildren: 2 });
-        }
-      },
-    );
-
-    it("with keepPaths, Java's consumer finds the paths that our consumers have used", async () => {
+    it.each(PRODUCERS)("the items of Java's %s wait while none of our consumers runs", async (kind, Queue, rank) => {
       const path = newPath();
-      const { compete, close } = startConsumers(all.slice(0, count), path, DistributedQueue, undefined, true);
+      for (let round = 0; round < 3; round++) {
+        const { got, compete, close } = startConsumers(all.slice(0, count), path, Queue, rank);
+        await compete();
+        await close();
+        expect(got.toSorted()).toEqual([...Array(round === 0 ? 0 : 2).fill('java'), ...Array(15).fill('ours')]);
+        if (round === 0) await java.open(kind, path);
+        await untilSweep();
+        await java.use(path);
+        await java.use(path);
+        // Java puts in the background.
+        await expect.poll(() => all[0].checkExists(path), PATIENT).toMatchObject({ numChildren: 2 });
+      }
+    });
+
+    it("Java's consumer finds the paths that our consumers have used", async () => {
+      const path = newPath();
+      const { compete, close } = startConsumers(all.slice(0, count), path, DistributedQueue);
       await compete();
       await java.open('consumer', path);
       await close();
-      await using producer = new DistributedQueue(all[0], path, { serializer: string, keepPaths: true });
+      await using producer = new DistributedQueue(all[0], path, { serializer: string });
       for (let round = 0; round < 3; round++) {
         await untilSweep();
         await Promise.all([producer.put('for Java'), java.use(path)]);
@@ -274,11 +270,12 @@ describe.skipIf(missing !== undefined)("across the server's sweeps", () => {
     it("Java's consumer finds the folder of the locks", async () => {
       const path = newPath();
       await all[0].ensurePath(path);
+      await all[0].createContainers(`${path}-locks`);
       const { compete, close } = startConsumers(all.slice(0, count), path, DistributedDelayQueue, Date.now);
       await using producer = new DistributedDelayQueue(all[0], path, { serializer: string });
       await compete();
       for (let round = 0; round < 3; round++) {
-        await untilRestored(`${path}-locks`);
+        await (round === 0 ? untilRestored(`${path}-locks`) : untilSweep());
         if (round === 0) await java.open('consumer', path);
         // Java's plain queue knows no due times, so only that tries to lock this item.
         await Promise.all([producer.put('for Java', Date.now() + 3_600_000), java.use(path)]);
@@ -289,8 +286,8 @@ describe.skipIf(missing !== undefined)("across the server's sweeps", () => {
     it.each([
       ['queue', 'ensurePath'],
       ['errorPath', 'ensurePath'],
-      ['queue', 'keepPaths'],
-      ['errorPath', 'keepPaths'],
+      ['queue', 'no options'],
+      ['errorPath', 'no options'],
     ])("Java's consumer follows the %s if it was made with %s", async (role, how) => {
       const [path, source] = [newPath(), newPath()];
       if (how === 'ensurePath') for (const each of [path, `${path}-locks`]) await all[0].ensurePath(each);
@@ -299,7 +296,6 @@ describe.skipIf(missing !== undefined)("across the server's sweeps", () => {
           new DistributedQueue(client, role === 'queue' ? path : source, {
             serializer: string,
             errorPath: role === 'queue' ? undefined : path,
-            keepPaths: how === 'keepPaths',
           }),
       );
       for (const [round, queue] of [...queues, ...queues].entries()) {

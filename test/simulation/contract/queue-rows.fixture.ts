@@ -156,6 +156,13 @@ const producers = [
   ),
 ];
 
+const destroying = {
+  kind: { ...query, clientLimit: ['result'] },
+  call: (queue, options) => queue.destroy(options),
+  applied: (stage: Stage) => !stage.has(PATH),
+  outlastsAbort: true,
+};
+
 const job = { gives: { value: 'job' }, waitsFor: async (stage: Stage) => () => putByOther(stage) };
 
 /** A queue that has handed out its only message. */
@@ -310,4 +317,15 @@ const simple = [
   ),
 ];
 
-export const QUEUE_ROWS: readonly Row[] = [...producers, ...consumers, ...simple];
+const ends = [
+  ...rowsOf(
+    closable((stage) => putByOther(stage).then(() => queueOf(stage.client))),
+    { 'ItemQueue.destroy': destroying },
+  ),
+  ...rowsOf(
+    closable((stage) => offerByOther(stage).then(() => simpleOf(stage.client))),
+    { 'SimpleDistributedQueue.destroy': { ...destroying, isThin: true } },
+  ),
+];
+
+export const QUEUE_ROWS: readonly Row[] = [...producers, ...consumers, ...simple, ...ends];

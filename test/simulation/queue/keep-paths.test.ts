@@ -6,6 +6,7 @@ import {
   DistributedIdQueue,
   DistributedPriorityQueue,
   DistributedQueue,
+  SimpleDistributedQueue,
   string,
 } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
@@ -29,14 +30,25 @@ const putWithoutMarksFolder = async (queue, client) => {
   await queue.put('x');
 };
 
+/** It has no serializer, no `errorPath` and no events. */
+class Simple extends SimpleDistributedQueue {
+  on = ignore;
+  constructor(client, path, { keepPaths }) {
+    super(client, path, { keepPaths });
+  }
+}
+
 /** What creates the path, the path, the class, the use, and further options. */
 const CREATORS = [
   ['put', PATH, DistributedQueue, (queue) => queue.put('x')],
+  ['offer', PATH, Simple, (queue) => queue.offer(Buffer.from('x'))],
+  ['put with uniqueIds', `${PATH}-ids`, DistributedIdQueue, (queue) => queue.put('x', 'a'), { uniqueIds: true }],
   ['put with a priority', PATH, DistributedPriorityQueue, (queue) => queue.put('x', 1)],
   ['put with a due time', PATH, DistributedDelayQueue, (queue) => queue.put('x', 0)],
   ['put with maxItems', PATH, DistributedQueue, (queue) => queue.put('x'), { maxItems: 1 }],
   ['put with uniqueIds', PATH, DistributedIdQueue, (queue) => queue.put('x', 'a'), { uniqueIds: true }],
-  ["a producer's mark among the items", PATH, DistributedQueue, putWithoutMarksFolder],
+  ["a producer's mark among the locks", LOCKS, DistributedQueue, putWithoutMarksFolder],
+  ['an idle consumer', LOCKS, DistributedQueue, (queue) => queue.onMessage(ignore)],
   ['an idle consumer', PATH, DistributedQueue, (queue) => queue.onMessage(ignore)],
   ['an idle at-most-once consumer', PATH, DistributedQueue, (queue) => queue.onMessage(ignore, AT_MOST_ONCE)],
   ["an item's lock", LOCKS, DistributedQueue, putAndConsume(ignore)],
@@ -59,7 +71,7 @@ async function outlastsSweep(run, path): Promise<boolean> {
   return run.textAt(path) !== undefined;
 }
 
-it.each(CREATORS)('$what makes $path persistent only with keepPaths', async ({ path, Queue, use, options }) => {
+it.each(CREATORS)('$what makes $path persistent unless keepPaths is false', async ({ path, Queue, use, options }) => {
   const stays = [];
   for (const keepPaths of [true, false, undefined]) {
     const run = await connected();
@@ -70,12 +82,12 @@ it.each(CREATORS)('$what makes $path persistent only with keepPaths', async ({ p
     await run.perform(() => queue.close());
     stays.push(await outlastsSweep(run, path));
   }
-  expect(stays).toEqual([true, false, false]);
+  expect(stays).toEqual([true, false, true]);
 });
 
 it('the parent of a kept path goes when that path is deleted', async () => {
   const run = await connected();
-  const queue = new DistributedQueue(run.client, PATH, { serializer: string, keepPaths: true });
+  const queue = new DistributedQueue(run.client, PATH, { serializer: string });
   await run.perform(() => queue.put('x').then(() => queue.close()));
   await run.performElsewhere(() => run.other.delete(PATH, { children: true }));
   // The first sweep deletes the folder of the producers' marks.
@@ -86,26 +98,37 @@ it('the parent of a kept path goes when that path is deleted', async () => {
 it('the server deletes an existing container one last time, and the consumer then makes both paths persistent', async () => {
   const run = await connected();
   await run.performElsewhere(() => Promise.all([PATH, LOCKS].map((path) => run.other.createContainers(path))));
-  const queue = new DistributedQueue(run.client, PATH, { serializer: string, keepPaths: true });
+  const queue = new DistributedQueue(run.client, PATH, { serializer: string });
   await run.perform(() => putAndConsume(ignore)(queue));
   await run.runFor(SWEEP_MS + 1_000);
   await run.perform(() => queue.close());
   expect([await outlastsSweep(run, PATH), await outlastsSweep(run, LOCKS)]).toEqual([true, true]);
 });
 
-it.each([
-  [false, true],
-  [true, false],
-  [true, undefined],
-])('of two consumers of one client with %s and %s, the one with keepPaths wins', async (...values) => {
+/** Each leaves the queue empty. */
+const TEMPORARY_USES = {
+  'a consumer that gets no item': (client, options) => new DistributedQueue(client, PATH, options).onMessage(ignore),
+  'a consumed item': (client, options) => putAndConsume(ignore)(new DistributedQueue(client, PATH, options)),
+  'unique ids': async (client, options) => {
+    const queue = new DistributedIdQueue(client, PATH, { ...options, uniqueIds: true });
+    await queue.put('x', 'a').then(() => queue.remove('a'));
+  },
+  'a put that has waited for room': async (client, options) => {
+    const queue = new DistributedQueue(client, PATH, { ...options, maxItems: 1 });
+    await queue.put('x');
+    await queue.put('y', { timeoutMs: 100 }).catch(ignore);
+    queue.onMessage(ignore);
+  },
+  'an empty simple queue': (client, { keepPaths }) => new SimpleDistributedQueue(client, PATH, { keepPaths }).poll(),
+};
+
+it.each(Object.entries(TEMPORARY_USES))('a temporary queue leaves nothing, even unclosed: %s', async (_, use) => {
   const run = await connected();
-  const queues = values.map((keepPaths) => new DistributedQueue(run.client, PATH, { keepPaths }));
-  await run.perform(() => queues.map((queue) => queue.onMessage(ignore)));
-  await run.runFor(2_000);
-  await run.performElsewhere(() => run.other.delete(PATH));
-  await run.runFor(2_000);
-  await run.perform(() => Promise.all(queues.map((queue) => queue.close())));
-  expect(await outlastsSweep(run, PATH)).toBe(true);
+  await run.perform(async () => void (await use(run.client, { serializer: string, keepPaths: false })));
+  await run.runFor(1_000);
+  await run.perform(() => run.client.close());
+  for (const _ of [1, 2, 3]) await run.runFor(SWEEP_MS);
+  expect(run.childrenAt('/')).toEqual(['zookeeper']);
 });
 
 it("refuses the text 'false' for keepPaths", async () => {

@@ -213,8 +213,12 @@ async function runAttempts(life: Life): Promise<Marks> {
 /** A container whose end shows a sweep, where the queue's paths stay. */
 const WITNESS = '/witness';
 
-/** The server sweeps its containers often, beside a producer that works as Java's does: it never creates the path. */
-async function runSweeps(life: Life, keepPaths: boolean): Promise<Marks> {
+/**
+ * The server sweeps its containers often, beside a producer that works as Java's does: it never creates the path.
+ * @param paths `stored`: the paths are containers at the start, and the queue has no options
+ */
+async function runSweeps(life: Life, paths: 'persistent' | 'stored' | 'temporary'): Promise<Marks> {
+  const keepsPaths = paths === 'persistent';
   const isCalm = life.seed % 3 === 0;
   const settings = ['znode.container.checkIntervalMs=700'];
   const run = new RecipeWorld({
@@ -228,23 +232,34 @@ async function runSweeps(life: Life, keepPaths: boolean): Promise<Marks> {
   });
   const jobs = new Jobs(run);
   const isMissing = (path: string) => run.server.database.tree.find(path) === undefined;
-  const isGone = () => run.isWorking && isMissing(JOBS);
+  const [had, swept] = [new Set<string>(), new Set<string>()];
+  const unmade = () => [JOBS, `${JOBS}-locks`].filter((path) => !had.has(path) && !swept.has(path));
+  const hasBegun = () => paths !== 'stored' || unmade().length === 0;
+  const isGone = () => run.isWorking && hasBegun() && isMissing(JOBS);
   const areLocksGone = () => run.isWorking && jobs.delivered.size > 0 && isMissing(`${JOBS}-locks`);
-  // A consumer begins to watch a second after it has seen its first item.
   if (isCalm) run.harm.awaits('a folder', { isDue: () => isGone() || areLocksGone(), withinMs: 1_200 });
   else run.awaits("the queue's folder", isGone);
-  const had = new Set<string>();
   run.afterEachTransaction(() => {
     for (const path of [JOBS, `${JOBS}-locks`, WITNESS]) {
       if (!isMissing(path)) had.add(path);
       else if (!had.delete(path)) continue;
-      else if (keepPaths && path !== WITNESS) run.violation(`R-QUEUE: ${path} is gone in spite of keepPaths`);
-      else if (path === (keepPaths ? WITNESS : JOBS)) run.mark('swept');
+      else {
+        const isPersistent = keepsPaths || (paths === 'stored' && swept.has(path));
+        if (isPersistent && path !== WITNESS) run.violation(`R-QUEUE: the persistent ${path} is gone`);
+        if (path === (keepsPaths ? WITNESS : JOBS)) run.mark('swept');
+        swept.add(path);
+      }
     }
   });
   jobs.produceBy(1);
   await run.play(async (actor) => {
-    if (jobs.producing.has(actor)) return produceAsJava(jobs, actor, keepPaths);
+    // The consumers start when the containers are there.
+    while (!hasBegun() && run.isWorking) {
+      if (jobs.producing.has(actor)) await createContainer(actor, unmade()[0]);
+      await actor.pause([1, 20]);
+    }
+    if (jobs.producing.has(actor)) return produceAsJava(jobs, actor, keepsPaths);
+    const keepPaths = paths === 'temporary' ? false : undefined;
     const queue = new DistributedQueue(actor.client, JOBS, { serializer: string, keepPaths });
     queue.on('error', () => undefined);
     queue.onMessage(async (value, { held }) => {
@@ -261,6 +276,13 @@ async function runSweeps(life: Life, keepPaths: boolean): Promise<Marks> {
   jobs.check('at-least-once');
   await run.close();
   return run.marks;
+}
+
+async function createContainer({ client }: Actor, path: string): Promise<void> {
+  // Without retries, which could replace a path that was swept meanwhile.
+  await client.zookeeper.create(path, { mode: CreateMode.CONTAINER }).catch((error: unknown) => {
+    if (!hasCode(error, 'NODE_EXISTS') && !isRetryable(error)) throw error;
+  });
 }
 
 async function produceAsJava(jobs: Jobs, actor: Actor, hasWitness: boolean): Promise<void> {
@@ -418,12 +440,18 @@ describe('in every seed', seeded(), () => {
 
   it('consumers restore a swept queue for a producer that never creates it', { tags: ['long'] }, async () => {
     const covers = [...FAULTS, 'swept', 'stored after a sweep', 'delivered again'];
-    await runLives({ name: 'consumers restore a swept queue', file, covers, run: (life) => runSweeps(life, false) });
+    await runLives({ name: 'consumers restore a swept queue', file, covers, run: (life) => runSweeps(life, 'stored') });
   });
 
-  it('a queue with keepPaths keeps its paths across sweeps, and delivers everything', { tags: ['long'] }, async () => {
+  it('consumers restore a swept queue that is temporary', { tags: ['long'] }, async () => {
     const covers = [...FAULTS, 'swept', 'stored after a sweep', 'delivered again'];
-    await runLives({ name: 'a queue with keepPaths', file, covers, run: (life) => runSweeps(life, true) });
+    const run = (life: Life) => runSweeps(life, 'temporary');
+    await runLives({ name: 'consumers restore a swept queue that is temporary', file, covers, run });
+  });
+
+  it('a new queue keeps its paths across sweeps, and delivers everything', { tags: ['long'] }, async () => {
+    const covers = [...FAULTS, 'swept', 'stored after a sweep', 'delivered again'];
+    await runLives({ name: 'a new queue keeps its paths', file, covers, run: (life) => runSweeps(life, 'persistent') });
   });
 
   it('a queue keeps its order', async () => {
