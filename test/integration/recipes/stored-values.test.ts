@@ -111,8 +111,8 @@ describe('in a container', () => {
 describe('the server still sweeps the folders of', () => {
   /** Each recipe that writes to a znode which may be a container. */
   const WRITERS: Record<string, (client: CuratorFramework) => Promise<unknown>> = {
-    'a queue with a limit': async (client) => {
-      await using queue = new DistributedQueue(client, '/a/queue', { ...TEXT, maxItems: 20 });
+    'a temporary queue with a limit': async (client) => {
+      await using queue = new DistributedQueue(client, '/a/queue', { ...TEXT, maxItems: 20, keepPaths: false });
       await Promise.all(Array.from({ length: 10 }, () => queue.put('item')));
       expect((await client.checkExists('/a/queue-producers'))?.version).toBeGreaterThan(0);
       let left = 10;

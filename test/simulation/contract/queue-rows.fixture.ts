@@ -156,11 +156,14 @@ const producers = [
   ),
 ];
 
+type Destroyable = Pick<SimpleDistributedQueue, 'destroy'>;
+
 const destroying = {
-  kind: { ...query, clientLimit: ['result'] },
-  call: (queue, options) => queue.destroy(options),
+  kind: query,
+  call: (queue: Destroyable, options: Parameters<Destroyable['destroy']>[0]) => queue.destroy(options),
   applied: (stage: Stage) => !stage.has(PATH),
   outlastsAbort: true,
+  mayTakeLong: true,
 };
 
 const job = { gives: { value: 'job' }, waitsFor: async (stage: Stage) => () => putByOther(stage) };
@@ -198,18 +201,21 @@ const consumers = [
     'QueueMessage.ack': {
       kind: settlement,
       outlastsAbort: true,
+      mayTakeLong: true,
       call: ({ message }, options) => message.ack(options),
       applied: isEmpty,
     },
     'QueueMessage.requeue': {
       kind: settlement,
       outlastsAbort: true,
+      mayTakeLong: true,
       call: ({ message }, options) => message.requeue(options),
       applied: (stage, { message }) => items(stage) - Number(stage.has(message.path)),
     },
     'QueueMessage.reject': {
       kind: settlement,
       outlastsAbort: true,
+      mayTakeLong: true,
       isThin: true,
       call: ({ message }, options) => message.reject(options),
       applied: (stage) => stage.childrenAt(ERRORS).length,
@@ -251,6 +257,7 @@ const consumers = [
         },
         tidy: ({ queue }, stage) => closeIfObserved(queue, stage),
         outlastsAbort: true,
+        mayTakeLong: true,
         isThin: true,
       },
       'ConsumerHandle[Symbol.asyncDispose]': {

@@ -1,6 +1,6 @@
 /** Running consumers create swept folders again, which Java's queues do only at their start. */
 import { describe, expect, it } from 'vitest';
-import { OPEN_ACL, Permission, type ZookeeperCompatibility } from 'zookeeper-client-ts';
+import { OPEN_ACL, Permission } from 'zookeeper-client-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { consumerOf, moreClients, newQueue, next, numbers } from '../../support/recipes/queue.fixture.ts';
