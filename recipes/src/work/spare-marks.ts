@@ -8,7 +8,7 @@ import type { CuratorFramework, SessionId } from 'zookeeper-client-ts';
 import { getOrCreate } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { idleOf } from '../waiting/idle.ts';
-import { LinkedSet } from '../waiting/linked-set.ts';
+import { TurnLimit } from '../waiting/turn-limit.ts';
 
 const MARKS_MAX = 1_000;
 
@@ -39,23 +39,12 @@ export async function deleteMark({ client, report }: MarkUser, mark: Mark): Prom
 }
 
 export class SpareMarks {
+  /** Each transaction needs one. */
+  readonly turns = new TurnLimit(MARKS_MAX);
   /** By the last user of each, oldest first. */
   readonly #marks = new Map<MarkUser, Mark>();
   /** The same users, by {@link keyOf}. */
   readonly #users = new Map<string, Set<MarkUser>>();
-  readonly #waiting = new LinkedSet<() => void>();
-  #turns = 0;
-
-  /** A transaction needs a turn, and must end it. Undefined if it has one at once. */
-  takeTurn(): Promise<void> | undefined {
-    if (this.#turns++ < MARKS_MAX) return undefined;
-    return new Promise((resolve) => this.#waiting.push(resolve));
-  }
-
-  endTurn(): void {
-    this.#turns--;
-    this.#waiting.take(1)[0]?.();
-  }
 
   /** The user's own mark, or else another of its queue. It must be given back or deleted. */
   take(user: MarkUser, sessionId: SessionId): Mark | undefined {
