@@ -10,7 +10,7 @@
  * one transaction each.
  */
 import { type CuratorFramework, hasCode, joinPath, type Stat, ZooKeeperError } from 'zookeeper-client-ts';
-import { getOrCreate, shareClasses } from 'zookeeper-client-ts/internal';
+import { compareCounters, getOrCreate, shareClasses } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../../call/recipe-arguments.ts';
 import { frameLimitsOf } from '../../requests/batches.ts';
 import { childrenOf } from '../../requests/listing.ts';
@@ -126,7 +126,7 @@ export class BacklogBytes {
 
   /** @param sequence the number of the last of the stored items */
   onStored(sequence: number, { items, bytes }: { readonly items: number; readonly bytes: number }): void {
-    const others = sequence - (this.#lastSequence ?? sequence - items) - items;
+    const others = this.#lastSequence === undefined ? 0 : compareCounters(sequence, this.#lastSequence) - items;
     this.#lastSequence = sequence;
     // Numbers that go back belong to a new path.
     this.#guessed += others < 0 ? this.#max : (others * bytes) / items;
