@@ -156,6 +156,16 @@ const producers = [
   ),
 ];
 
+type Destroyable = Pick<SimpleDistributedQueue, 'destroy'>;
+
+const destroying = {
+  kind: query,
+  call: (queue: Destroyable, options: Parameters<Destroyable['destroy']>[0]) => queue.destroy(options),
+  applied: (stage: Stage) => !stage.has(PATH),
+  outlastsAbort: true,
+  mayTakeLong: true,
+};
+
 const job = { gives: { value: 'job' }, waitsFor: async (stage: Stage) => () => putByOther(stage) };
 
 /** A queue that has handed out its only message. */
@@ -191,12 +201,14 @@ const consumers = [
     'QueueMessage.ack': {
       kind: settlement,
       outlastsAbort: true,
+      mayTakeLong: true,
       call: ({ message }, options) => message.ack(options),
       applied: isEmpty,
     },
     'QueueMessage.requeue': {
       kind: settlement,
       outlastsAbort: true,
+      mayTakeLong: true,
       call: ({ message }, options) => message.requeue(options),
       // The count of failed attempts follows the tag of its note.
       applied: (stage, { message }) => stage.textAt(message.path)?.split('\x03\0\0\0').at(1)?.charCodeAt(0) ?? 0,
@@ -204,6 +216,7 @@ const consumers = [
     'QueueMessage.reject': {
       kind: settlement,
       outlastsAbort: true,
+      mayTakeLong: true,
       isThin: true,
       call: ({ message }, options) => message.reject(options),
       applied: (stage) => stage.childrenAt(ERRORS).length,
@@ -245,6 +258,7 @@ const consumers = [
         },
         tidy: ({ queue }, stage) => closeIfObserved(queue, stage),
         outlastsAbort: true,
+        mayTakeLong: true,
         isThin: true,
       },
       'ConsumerHandle[Symbol.asyncDispose]': {
@@ -311,4 +325,15 @@ const simple = [
   ),
 ];
 
-export const QUEUE_ROWS: readonly Row[] = [...producers, ...consumers, ...simple];
+const ends = [
+  ...rowsOf(
+    closable((stage) => putByOther(stage).then(() => queueOf(stage.client))),
+    { 'ItemQueue.destroy': destroying },
+  ),
+  ...rowsOf(
+    closable((stage) => offerByOther(stage).then(() => simpleOf(stage.client))),
+    { 'SimpleDistributedQueue.destroy': { ...destroying, isThin: true } },
+  ),
+];
+
+export const QUEUE_ROWS: readonly Row[] = [...producers, ...consumers, ...simple, ...ends];
