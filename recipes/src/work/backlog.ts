@@ -4,7 +4,7 @@
  */
 
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { inBackground, startOwnTimer } from 'zookeeper-client-ts/internal';
+import { getOrCreate, inBackground, startOwnTimer } from 'zookeeper-client-ts/internal';
 import { isQueueDepthWanted, publishQueueDepth } from '../telemetry/diagnostics.ts';
 
 /** The items that wait in a queue, for health checks. */
@@ -28,6 +28,9 @@ const INTERVAL_MS_PER_ITEM = 1;
 /** A queue without consumers is measured for this long after its last use: programs may never close it. */
 const UNUSED_MS_MAX = 600_000;
 
+/** By client and path, one of the gauges that run. A program may make a queue object for each request. */
+const running = new WeakMap<CuratorFramework, Map<string, BacklogGauge>>();
+
 /** Publishes the backlog at intervals, while the queue is in use and somebody subscribes. */
 export class BacklogGauge {
   readonly #client: CuratorFramework;
@@ -46,8 +49,15 @@ export class BacklogGauge {
   onUse(): void {
     const client = this.#client;
     if (!isQueueDepthWanted() || this.#isClosed || client.lifecycle === 'STOPPED') return;
-    this.#usedAt = client.clock.now();
-    if (this.#stopListening !== undefined) return;
+    const { path, hasConsumers } = this.#queue;
+    const shared = getOrCreate(
+      getOrCreate(running, client, () => new Map<string, BacklogGauge>()),
+      path,
+      () => this,
+    );
+    shared.#usedAt = this.#usedAt = client.clock.now();
+    // A consumer may see no further use, so it can't rely on an object that may close.
+    if (this.#stopListening !== undefined || (shared !== this && !hasConsumers())) return;
     this.#stopListening = client.on('lifecycle', () => {
       if (client.lifecycle === 'STOPPED') this.close();
     });
@@ -90,6 +100,8 @@ export class BacklogGauge {
     this.#stopListening = undefined;
     this.#timer?.cancel();
     const { recipe, path } = this.#queue;
+    const ofClient = running.get(this.#client);
+    if (ofClient?.get(path) === this) ofClient.delete(path);
     publishQueueDepth(() => ({ recipe, path, depth: undefined }));
   }
 }

@@ -80,6 +80,14 @@ it('measures a long queue less often', async () => {
   expect(depths).toHaveLength(2);
 });
 
+it('measures a queue once, although each request makes an object for it', async () => {
+  const run = await connected();
+  const depths = messagesOf<QueueDepthMessage>('zookeeper:queue-depth');
+  for (const value of numbers(20)) await run.perform(() => newQueue(run.client).queue.put(value));
+  await run.runFor(7000);
+  expect(depths.map(({ depth }) => depth).slice(1)).toEqual([20]);
+});
+
 it('does not measure its depth without a subscriber', async () => {
   const run = await connected();
   const { queue } = newQueue(run.client);
