@@ -148,11 +148,11 @@ it('an at-most-once message whose call throws the reason has failed, because it 
 it('a leader that returns a stream of jobs with its signal hands over without using an attempt', async () => {
   const { run, queue, handle, act, started, rest, errors } = await setUp(jobs);
   const work = ({ signal }) => messages$(queue, { signal, attempts: 1 }).pipe(mergeMap(({ data }) => handle(data)));
-  // The first two exits of a job are free in any case.
+  // A job that is left for the third time lets the next one pass.
   for (let term = 0; term < 4; term++) {
     const leader = await run.perform(() => lead(run.client, '/leader', work));
     await run.runFor(1_000);
     await act(() => leader.close());
   }
-  expect([started, await rest(), errors]).toEqual([['a', 'a', 'a', 'a'], ['a', 'b'], []]);
+  expect([started, await rest(), errors]).toEqual([['a', 'a', 'a', 'b'], ['a', 'b'], []]);
 });

@@ -5,6 +5,7 @@
  * A finished ticket may also be empty. Its job was stored without a default limit in bytes, and counts towards none.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { compareCounters } from 'zookeeper-client-ts/internal';
 import type { Reader } from '../../requests/reader.ts';
 import type { JobLayout } from './layout.ts';
 import { type Folder, firstToList, type Listed, listFolder, sizeOf, sum } from './listing.ts';
@@ -44,9 +45,9 @@ export async function listTickets(reader: Reader, folders: readonly Folder[]): P
   return (await Promise.all(listing)).flat();
 }
 
-/** How many children the folders have ever got. A `cversion` counts each creation and each deletion. */
+/** How many children the folders have ever got. A `cversion` counts each creation and each deletion. The sum falls when it wraps. */
 export const createdIn = (folders: readonly Folder[]): number =>
-  sum(folders.map(({ stat }) => (stat.cversion + stat.numChildren) / 2));
+  sum(folders.map(({ stat }) => compareCounters(stat.cversion, -stat.numChildren) / 2));
 
 /** The unfinished or the failed jobs of a queue. */
 export interface Stock {
