@@ -1,13 +1,17 @@
 /**
- * Removes one of Curator's queues: its items, their locks, and its paths. `errorPath` is another queue, and stays.
+ * Removes one of Curator's queues: its items and its paths. `errorPath` is another queue, and stays.
  *
- * What must always hold: it deletes only what the queue has made. A path with data or with other children stays.
+ * What must always hold:
+ * - It deletes only what the queue has made. A path with data or with other children stays.
+ * - The path stays while a consumer holds a lock. Otherwise the names would come again, and its acknowledgement would delete
+ *   a new item.
  */
 import { type CuratorFramework, hasCode, joinPath, type TransactionOp } from 'zookeeper-client-ts';
-import { NO_SESSION, REPEATABLE, tryTransaction } from 'zookeeper-client-ts/internal';
+import { CLOSE_MS, NO_SESSION, REPEATABLE, tryTransaction } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { toBatches } from '../requests/batches.ts';
 import { childrenOf } from '../requests/listing.ts';
+import { pauseWhileOpen } from '../waiting/pause.ts';
 import { marksFolderOf } from '../work/exactly-once.ts';
 import { innerQueueError, isJobQueue, MARK_PREFIX } from '../work/queue-paths.ts';
 import { bySequence, readListing } from './item/item-names.ts';
@@ -17,6 +21,7 @@ import { idsPathOf } from './producer/unique-ids.ts';
 const DELETES_MAX = 1_000;
 /** A requeue moves an item past a list. The limit ends the call beside a producer that never pauses. */
 const PASSES_MAX = 10;
+const LOCKS_POLL_MS = 50;
 
 interface DestroyedQueue {
   readonly path: string;
@@ -25,7 +30,7 @@ interface DestroyedQueue {
   readonly lockPath?: string;
 }
 
-/** @throws RecipeStateError if a job queue has the path, or another queue lies in this one's folders */
+/** @throws RecipeStateError if a job queue has the path, another queue lies in this one's folders, or a lock stays */
 export async function destroyItems(client: CuratorFramework, queue: DestroyedQueue): Promise<void> {
   const { path, prefix, lockPath } = queue;
   const unreadable = new UnreadableItems(client, path).folder;
@@ -39,17 +44,35 @@ export async function destroyItems(client: CuratorFramework, queue: DestroyedQue
   for (let pass = 1; pass <= PASSES_MAX; pass++) {
     const { items } = readListing(await childrenOf(client, path), { ...bySequence, prefix });
     if (items.length === 0) break;
-    const names = new Set(items.map(({ name }) => name));
-    await deleteChildren(client, path, names);
-    if (lockPath === undefined) continue;
-    await deleteChildren(client, lockPath, names.intersection(new Set(await childrenOf(client, lockPath))));
+    await deleteChildren(
+      client,
+      path,
+      items.map(({ name }) => name),
+    );
   }
   if (lockPath !== undefined) {
+    await untilUnlocked(client, { path, prefix, lockPath });
     await deleteChildren(client, unreadable, await childrenOf(client, unreadable));
     await deleteMarks(client, lockPath);
   }
   await deleteMarks(client, path);
   await Promise.all([path, lockPath, ...siblings].map((folder) => folder && deleteFolder(client, folder)));
+}
+
+/** No lock can be added, because the items are gone. */
+async function untilUnlocked(
+  client: CuratorFramework,
+  { path, prefix, lockPath }: Required<DestroyedQueue>,
+): Promise<void> {
+  const endAt = client.clock.now() + CLOSE_MS;
+  for (;;) {
+    const held = (await childrenOf(client, lockPath)).find((name) => name.startsWith(prefix));
+    if (held === undefined) return;
+    const problem = `the queue ${path} is emptied, but stays, because a consumer still holds ${held}`;
+    if (client.clock.now() >= endAt)
+      throw new RecipeStateError(`${problem}: close its consumers, and call destroy() again`, { path });
+    await pauseWhileOpen(client, LOCKS_POLL_MS);
+  }
 }
 
 /** The queue's own znodes there are ephemeral, or have neither data nor children. */

@@ -26,7 +26,7 @@ export async function createQueuePath(
   // An existing path needs no right to create.
   if ((await client.checkExists(path, { signal })) !== undefined) return;
   await refuseInnerQueue(client, path, signal);
-  if (keepPaths === false) return await createTemporary(client, path, signal);
+  if (keepPaths === false) return await createTemporary(client, path);
   await client
     .create(path, { data: '', compressed: false, containers: true, signal, ...REPEATABLE })
     .catch((error: unknown) => {
@@ -35,10 +35,11 @@ export async function createQueuePath(
 }
 
 /** The server deletes only a container that has had a child. So this one gets a child for the length of a transaction. */
-async function createTemporary(client: CuratorFramework, path: string, signal?: AbortSignal): Promise<void> {
+async function createTemporary(client: CuratorFramework, path: string): Promise<void> {
   const { op } = client;
   const child = joinPath(path, MARK_PREFIX);
-  await client.createContainers(path, { signal });
+  // No signal may stop it between the two steps.
+  await client.createContainers(path);
   await client
     .transaction([op.create(child, { data: '', compressed: false }), op.delete(child)], REPEATABLE)
     .catch((error: unknown) => {

@@ -10,7 +10,7 @@ import {
   string,
 } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
-import { left, moreClients, newQueue, numbers } from '../../support/recipes/queue.fixture.ts';
+import { consumerOf, left, moreClients, newQueue, next, numbers } from '../../support/recipes/queue.fixture.ts';
 
 const LONG_AGO = Date.UTC(2010, 0);
 
@@ -65,6 +65,31 @@ describe('good messages', () => {
       await run.runUntil(() => left(run).items === 100, 100);
       expect(left(run)).toMatchObject({ items: 100, errors: 0 });
     }
+  });
+
+  it.each(['at once', 'later'])('that are put %s do not starve behind slow failures', async (when) => {
+    const run = await connected();
+    const { queue } = newQueue(run.client);
+    const put = (values) => run.perform(() => Promise.all(values.map((value) => queue.put(value))));
+    await put(named('bad', 20));
+    if (when === 'at once') await put(named('good', 10));
+    let done = 0;
+    const timeOut = () => new Promise((_, reject) => run.client.clock.after(2_000, () => reject(new Error('timeout'))));
+    queue.onMessage((value) => (value.startsWith('bad') ? timeOut() : done++), { retryPauseMs: 1 });
+    await run.runFor(10_000);
+    if (when === 'later') await put(named('good', 10));
+    await run.runFor(50_000);
+    expect(done).toBe(10);
+  });
+
+  it('cost a new consumer no write for each paused message before them', async () => {
+    const { run, queue } = await consuming({ kind: 'plain', values: named('bad', 200) });
+    await run.runFor(40_000);
+    await run.perform(() => queue.close());
+    await run.performElsewhere(() => newQueue(run.other).queue.put('good'));
+    const before = run.server.database.lastZxid;
+    const message = await run.performElsewhere(() => next(consumerOf(newQueue(run.other).queue)));
+    expect([message.value, run.server.database.lastZxid - before < 10]).toEqual(['good', true]);
   });
 
   it('overtake bad ones that share the first priority', async () => {

@@ -91,6 +91,16 @@ describe('a full queue', () => {
     },
   );
 
+  it('lets the puts of its own callbacks pass, so that they can make room', async () => {
+    const run = await connected();
+    const { queue, errors } = newQueue(run.client, OPTIONS);
+    while (await run.perform(() => isStored(queue.put(text(90_000)))));
+    const followUps = newQueue(run.client, OPTIONS).queue;
+    queue.onMessage((value) => value.length === 90_000 && followUps.put(text(89_000)));
+    await run.runFor(900);
+    expect([run.childrenAt('/queue'), errors]).toEqual([[], []]);
+  });
+
   it('does not count unreadable items', async () => {
     const run = await connected();
     const junk = { mode: 'PERSISTENT_SEQUENTIAL', data: text(400_000), parents: true } as const;

@@ -1,7 +1,7 @@
 /** A message that kills its consumers lets the others pass. With `maxCrashes` it reaches the error path, and no other one does. */
 import { expect, it } from 'vitest';
 import { EventType, READ_ACL } from 'zookeeper-client-ts';
-import type { OnMessageOptions } from 'zookeeper-recipes-ts';
+import { DistributedPriorityQueue, type OnMessageOptions, string } from 'zookeeper-recipes-ts';
 import { type ClientWorld, FORGOTTEN_MS } from '../../support/client/client-world.fixture.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { consumerOf, drain, left, moreClients, newQueue, next, numbers } from '../../support/recipes/queue.fixture.ts';
@@ -66,6 +66,30 @@ it.each([{}, { prefetch: 8 }, { concurrency: 8 }])(
     const { crashes, finished, errors } = await runUntilEmpty(run, options, 1);
     expect([[...new Set(finished)], errors, left(run)]).toMatchObject([['a', 'b', 'c'], [], { items: 1, errors: 0 }]);
     expect(crashes).toBeLessThanOrEqual(4);
+  },
+);
+
+it.each(['callback', 'serializer'])(
+  'a message that crashes in the %s is found behind an urgent one at each start',
+  async (where) => {
+    const run = await connected();
+    const queue = new DistributedPriorityQueue(run.other, '/queue', { serializer: string });
+    await run.performElsewhere(() => Promise.all([queue.put('poison', 1), queue.put('good', 2)]));
+    const got: string[] = [];
+    for (const client of await moreClients(run, 3)) {
+      await run.performElsewhere(() => queue.put('urgent', 0));
+      const crashAt = (value, place) => {
+        if (value === 'poison' && place === where) void client.zookeeper.close();
+        return value;
+      };
+      const serializer = { ...string, deserialize: (data) => crashAt(string.deserialize(data), 'serializer') };
+      const consuming = new DistributedPriorityQueue(client, '/queue', { serializer });
+      client.on('state', () => void client.close({ timeoutMs: 0 }));
+      consuming.on('error', () => undefined);
+      consuming.onMessage((value) => got.push(crashAt(value, 'callback')));
+      await run.runFor(500);
+    }
+    expect(got).toContain('good');
   },
 );
 

@@ -57,7 +57,19 @@ describe('destroy', () => {
     },
   );
 
-  it('fires the signals of held messages, and consumers wait without creating the paths again', async () => {
+  it('keeps the path while a message is held, so that its acknowledgement deletes no new one', async () => {
+    const run = await connected();
+    const [{ queue }, { queue: others }] = [newQueue(run.client), newQueue(run.other)];
+    await run.perform(() => queue.put('held'));
+    const message = await run.perform(() => next(consumerOf(queue)));
+    const error = await run.performElsewhere(() => others.destroy().catch((error) => error));
+    expect(String(error)).toMatch(/still holds queue-0000000000: close its consumers/);
+    await run.performElsewhere(() => others.put('new'));
+    await run.perform(() => message.ack());
+    expect(run.childrenAt('/queue')).toHaveLength(1);
+  });
+
+  it('waits for a held message, and consumers wait without creating the paths again', async () => {
     const run = await connected();
     const { queue } = newQueue(run.client);
     const got: string[] = [];
@@ -66,10 +78,11 @@ describe('destroy', () => {
     const fleet = (await moreClients(run, 3)).map((client) => newQueue(client));
     await run.perform(() => fleet.map((each) => each.queue.onMessage((value) => got.push(value))));
     await run.runFor(2_000);
+    await run.perform(() => void run.client.clock.after(1_000, () => message.ack()));
     await run.performElsewhere(() => newQueue(run.other).queue.destroy());
     // The producer's mark goes when it is idle, and its folder at the next sweep.
     for (const _ of [1, 2]) await run.runFor(65_000);
-    expect([message.held?.signal.aborted, run.childrenAt('/')]).toEqual([true, ['zookeeper']]);
+    expect(run.childrenAt('/')).toEqual(['zookeeper']);
     await run.perform(() => queue.close());
     await run.performElsewhere(() => newQueue(run.other).queue.put('later'));
     await run.runFor(2_000);

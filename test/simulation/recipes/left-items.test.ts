@@ -191,9 +191,19 @@ describe.each(KINDS)('%s', { tags: ['long'] }, (_, kind) => {
     }
   });
 
-  it('the pause doubles from the third time on, up to a minute', async () => {
+  it('the pause doubles from the third time on, for a job up to a minute', async () => {
     const { run, queue } = await setUp(kind, ['a']);
-    const leastMs = [0, 0, 0, 1_000, 2_000, 4_000, 8_000, 16_000, ...Array(32).fill(30_000)];
+    const leastMs = [
+      0,
+      0,
+      0,
+      1_000,
+      2_000,
+      4_000,
+      8_000,
+      16_000,
+      ...(kind === jobs ? Array(5).fill(30_000) : [32_000]),
+    ];
     for (const least of leastMs) {
       const startedAt = run.world.nowMs;
       let hasCome = false;

@@ -7,13 +7,16 @@
  */
 import { joinPath, type Stat, type TransactionOp } from 'zookeeper-client-ts';
 
+/** So many urgent or retried items may come before those that a crashed consumer has held. */
+const SPARE_LOCKS = 32;
+
 export class FirstLocks {
   /** How many more locks leave a trace. Undefined before the first list. */
   #left: number | undefined;
 
-  /** An item that comes later can only be locked while the consumer watches. */
-  onListed(count: number): void {
-    this.#left ??= count;
+  /** In a queue that is empty at first, an item can only be locked while the consumer watches. */
+  onListed(items: number, prefetch: number): void {
+    this.#left ??= items > 0 ? prefetch + SPARE_LOCKS : 0;
   }
 
   /** The operations to add to the transaction of a lock. */

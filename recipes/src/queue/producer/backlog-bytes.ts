@@ -108,8 +108,8 @@ export class BacklogBytes {
   }
 
   /** Reserves room until {@link onEnded}, or returns the refusal. */
-  take(bytes: number): QueueFullError | undefined {
-    if (this.#fits(bytes)) {
+  take(bytes: number, { isFollowUp }: { readonly isFollowUp?: boolean | undefined }): QueueFullError | undefined {
+    if (isFollowUp || this.#fits(bytes)) {
       this.#sending += bytes;
       return undefined;
     }

@@ -5,6 +5,7 @@
  * - The consumers of one client try different items, each the first that is free.
  * - An outdated view is listed again when its items are used up. Where new items may come first, it is also listed
  *   after `itemsBeforeRefresh` items or `msBeforeRefresh`.
+ * - Items that return from a pause take turns with the others, so neither starve.
  * - A locked item is skipped, and tried again when the lock is gone. No claim outlives {@link Claims.close}.
  */
 
@@ -94,6 +95,8 @@ export class Claims {
     const view = this.#view;
     // The acknowledgement that has made room would outdate a new list.
     if (this.#isFull && this.#isRefreshDue()) return SLEEP;
+    // A list that is due has come first, so no new item waits behind the retries for good.
+    if (!this.#hasDue) view.items.resumeAll(this.#clock.now());
     const item = this.#next();
     if (item === undefined || !this.#isDue(item)) {
       view.turns.onIdle();
@@ -170,13 +173,17 @@ export class Claims {
     const { itemsBeforeRefresh = Number.POSITIVE_INFINITY, msBeforeRefresh = Number.POSITIVE_INFINITY } = this.#options;
     if (this.#claimedSinceList >= itemsBeforeRefresh || this.#clock.now() - this.#listedAt >= msBeforeRefresh)
       return true;
+    return !this.#hasDue;
+  }
+
+  get #hasDue(): boolean {
     const next = this.#next();
-    return next === undefined || !this.#isDue(next);
+    return next !== undefined && this.#isDue(next);
   }
 
   #next(): ItemName | undefined {
     const { items } = this.#view;
-    items.resume(this.#clock.now());
+    items.resumeOne(this.#clock.now());
     for (const item of items.free()) if (this.#mayTry(item)) return item;
     return undefined;
   }

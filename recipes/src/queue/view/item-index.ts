@@ -5,6 +5,8 @@
  */
 import { compareItems, type ItemName } from '../item/item-names.ts';
 
+const OTHERS_PER_RETRY = 4;
+
 export class QueueIndex {
   readonly #items = new Map<string, ItemName>();
   readonly #byLabel = new Map<string, Set<ItemName>>();
@@ -13,6 +15,8 @@ export class QueueIndex {
   readonly #claims = new Map<ItemName, object>();
   /** The claims that wait for a retry. The array is their owner. Sorted, the next one last. */
   readonly #postponed: { readonly item: ItemName; readonly resumeAt: number }[] = [];
+  /** How many claims must come before the next of those. */
+  #claimsOwed = 0;
   readonly #everHeld = new WeakSet<ItemName>();
   /** Sorted, the next one last. */
   #free: ItemName[] = [];
@@ -82,6 +86,7 @@ export class QueueIndex {
   }
 
   claim(item: ItemName, owner: object): void {
+    if (owner !== this.#postponed && this.#claimsOwed > 0) this.#claimsOwed--;
     this.#claims.set(item, owner);
     this.#place(item);
   }
@@ -99,7 +104,7 @@ export class QueueIndex {
     for (const item of this.#claims.keys()) this.release(item, owner);
   }
 
-  /** Keeps the item from being free until {@link resume} is called with this time. */
+  /** Keeps the item from being free before this time. */
   postpone(item: ItemName, resumeAt: number): void {
     this.claim(item, this.#postponed);
     const index = this.#postponed.findIndex((other) => other.resumeAt <= resumeAt);
@@ -111,11 +116,22 @@ export class QueueIndex {
     return this.#postponed.at(-1)?.resumeAt ?? Number.POSITIVE_INFINITY;
   }
 
-  resume(now: number): void {
-    for (let next = this.#postponed.at(-1); next !== undefined && next.resumeAt <= now; next = this.#postponed.at(-1)) {
-      this.#postponed.pop();
-      this.release(next.item, this.#postponed);
-    }
+  /** Frees an item whose time has come, if the others have had their turn. It keeps its rank, so slow failures would starve them. */
+  resumeOne(now: number): void {
+    if (this.#claimsOwed > 0 || this.nextResumeAt > now) return;
+    this.#resumeNext();
+    // The first claim is probably its own.
+    this.#claimsOwed = 1 + OTHERS_PER_RETRY;
+  }
+
+  /** Frees all items whose time has come. It is for when no other item is left. */
+  resumeAll(now: number): void {
+    while (this.nextResumeAt <= now) this.#resumeNext();
+  }
+
+  #resumeNext(): void {
+    const next = this.#postponed.pop();
+    if (next !== undefined) this.release(next.item, this.#postponed);
   }
 
   #noteHeld(name: string): void {
