@@ -1,5 +1,5 @@
 /** The rows of `table.js` for job queues without limits. */
-import { die, forEver, HOUR_MS, planned, TRACE, toPlain, until, upTo } from './tools.js';
+import { DATES, die, forEver, HOUR_MS, planned, TRACE, toPlain, until, upTo } from './tools.js';
 
 export const open = ({ JobQueue, client, path }, options = {}) =>
   new JobQueue(client, path, { partitions: 1, ...options });
@@ -368,7 +368,10 @@ export const JOBS = {
       queue.on('error', () => undefined);
       // Its two free exits are used up.
       await leaveJob(queue, { attempts: 1 });
-      await untilCounts(tools, queue, { failed: 1 });
+      // The changelog's step: the third exit no longer uses an attempt, but causes a pause.
+      if (!('QueueFullError' in tools)) return await untilCounts(tools, queue, { failed: 1 });
+      const { attempts, dueAt } = await queue.getJob('job');
+      tools.expect([attempts, dueAt > DATES.soon]).toEqual([0, true]);
     },
   },
 

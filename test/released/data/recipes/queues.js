@@ -243,8 +243,12 @@ export const QUEUES = {
     async soon(tools) {
       await leaveMessage(tools);
       tools.expect(await open(tools).backlog()).toMatchObject({ waiting: 1 });
+      const leftAt = performance.now();
       await leaveMessage(tools);
-      await gives(tools, errorsOf(tools), ['item']);
+      // The changelog's step: the third exit no longer uses an attempt, but causes a pause.
+      if (!('QueueFullError' in tools)) return await gives(tools, errorsOf(tools), ['item']);
+      await gives(tools, open(tools), ['item']);
+      tools.expect(performance.now() - leftAt).toBeGreaterThan(900);
     },
   },
 
