@@ -56,7 +56,7 @@ describe('with no options', { tags: ['long'] }, () => {
     for (; outcome === 'added'; await run.runFor(100)) outcome = await run.perform(() => outcomeOf(jobs.add(LARGE)));
     await run.runFor(60_000);
     expect([outcome, await counts()]).toEqual(['maxFailedBytes', { ...NO_JOBS, failed: FITTING + 1 }]);
-    await expect(run.perform(() => jobs.add('small'))).rejects.toThrow(/retryAll\('failed'\) or removeAll/);
+    await expect(run.perform(() => jobs.add('small'))).rejects.toThrow(/failed or cancelled jobs: call removeAll/);
     for (const options of [{ maxFailedBytes: 1e8 }, { keepFailed: { bytes: 1e8 } }])
       expect(await run.perform(() => outcomeOf(newJobs(run.client, options).jobs.add('small')))).toBe('added');
     await run.perform(() => jobs.removeAll('failed'));
@@ -119,3 +119,14 @@ it.each([{ maxBacklog: 1 }, { maxBacklogBytes: 150 }, { maxFailedBytes: 1 }])(
     expect(ran).toEqual(new Set(['retry', 'retryAll', 'follow-up', 'stored tick', 'tick']));
   },
 );
+
+it('jobs that replace failed or cancelled ones pass the limit of those', async () => {
+  const { run, jobs, counts } = await withJobs({ maxFailedBytes: 1 });
+  const bulk = numbers(4).map((id) => ({ id, data: 'x' }));
+  await run.perform(() => jobs.addBulk(bulk));
+  await run.perform(() => Promise.all(bulk.map(({ id }) => jobs.cancel(id))));
+  await expect(run.perform(() => jobs.addBulk([...bulk, { data: 'new' }]))).rejects.toThrow('maxFailedBytes');
+  expect(await run.perform(() => outcomeOf(jobs.add('x', { id: '0' })))).toBe('added');
+  await run.perform(() => jobs.addBulk(bulk.slice(0, 3)));
+  expect(await counts()).toEqual({ ...NO_JOBS, waiting: 3, failed: 1 });
+});

@@ -36,6 +36,26 @@ describe('addBulk checks the room first', () => {
     expect(added.filter(({ outcome }) => outcome === 'added')).toHaveLength(400);
   });
 
+  it.each([
+    [undefined, 'JobQueueFullError'],
+    ['join', 'JobQueueFullError'],
+    ['replace', 'JobQueueFullError'],
+    ['ignore', 'resolved'],
+  ] as const)('where the ids of ended jobs need some, unless they are ignored: %s', async (ifKnown, expected) => {
+    const { run, jobs, counts } = await withJobs({ maxBacklog: 600 });
+    const bulk = BULK.slice(0, 400).map((job) => ({ ...job, ifKnown }));
+    await run.perform(() => jobs.addBulk(bulk));
+    await run.perform(() => Promise.all(bulk.map(({ id }) => jobs.cancel(id))));
+    await run.perform(() => jobs.addBulk(BULK.slice(-300)));
+    const outcome = await run
+      .perform(() => jobs.addBulk(bulk))
+      .then(
+        () => 'resolved',
+        ({ name }) => name,
+      );
+    expect([outcome, await counts()]).toMatchObject([expected, { waiting: 300, failed: 400 }]);
+  });
+
   it('where done jobs make way in a quota', async () => {
     const { run, jobs } = await withJobs();
     const stop = jobs.work(() => undefined, { concurrency: 20 });

@@ -45,7 +45,8 @@ export class JobNotFoundError extends ZooKeeperError {
 const FULL = {
   maxBacklog: 'unfinished jobs: start more workers, add fewer jobs or add them later',
   maxBacklogBytes: 'bytes of unfinished jobs: start more workers, add fewer jobs or add them later',
-  maxFailedBytes: "bytes of failed jobs: call retryAll('failed') or removeAll('failed')",
+  maxFailedBytes:
+    "bytes of failed or cancelled jobs: call removeAll('failed'), or retryAll('failed') for those that have failed",
 };
 
 /** The queue holds as much as `maxBacklog`, `maxBacklogBytes` or `maxFailedBytes` allows. Nothing was added. */
