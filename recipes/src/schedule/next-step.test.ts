@@ -60,3 +60,28 @@ it.each<[string, Situation, string]>([
 ])('%s', (_, situation, expected) => {
   expect(decide(situation)).toBe(expected);
 });
+
+it.each([
+  [4, '0 2 * * *', 'UTC', 3, 'run 2'],
+  [4, '0 4 * * *', 'Europe/Brussels', 3.5, 'run 3'],
+  [4, '0 4 * * *', 'Asia/Tokyo', 3, 'run -5'],
+  [23, '0 6 * * *', 'UTC', 10, 'run 6'],
+  [4, '0 22 * * *', 'UTC', 3, 'wait 22'],
+  [4, '0 22 * * *', 'UTC', -1, 'wait 22'],
+  [4, '0 6 * * *', 'UTC', 3, 'wait 6'],
+  [4, '0 * * * *', 'UTC', 2.5, 'wait 3'],
+])(
+  'a daily run at hour %i that becomes %s in %s at hour %d of the next day: %s',
+  (old, cron, timeZone, hour, expected) => {
+    const at = (hours: number) => (24 + hours) * 60 * MINUTE_MS;
+    const timing = { cron, timeZone };
+    for (const catchUp of ['once', 'all'] as const) {
+      const step = nextStep(
+        { timing, tickAfter: ticksOf(timing), catchUp, owesCurrentPeriod: false },
+        { lastTick: at(old - 24), state: { schedule: 1, cron: `0 ${old} * * *`, timeZone: 'UTC', catchUp, since: 0 } },
+        { now: at(hour), joinedAt: at(hour) },
+      );
+      expect(`${step.kind} ${(step.kind === 'run' ? step.tick : step.until) / (60 * MINUTE_MS) - 24}`).toBe(expected);
+    }
+  },
+);

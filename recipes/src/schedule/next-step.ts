@@ -1,5 +1,6 @@
 /** Decides from the stored schedule and the servers' time which tick is due. */
 
+import { movedTick } from '../work/moved-tick.ts';
 import { latestTick, type TickAfter, type Timing, ticksOf } from '../work/ticks.ts';
 import type { CatchUp, ScheduleState, StoredSchedule } from './schedule-znodes.ts';
 
@@ -41,7 +42,7 @@ export function nextStep(
 }
 
 function sinceOf(
-  { timing, owesCurrentPeriod }: Plan,
+  { timing, tickAfter, owesCurrentPeriod }: Plan,
   { lastTick, state }: Pick<StoredSchedule, 'lastTick' | 'state'>,
   { now, joinedAt }: { readonly now: number; readonly joinedAt: number },
 ): number {
@@ -57,7 +58,13 @@ function sinceOf(
   if (isSameTiming(state, timing)) return Math.min(state.since, now);
   // 4. A new timing applies from the first tick that the old one still owes, or else from this instance's start.
   const owed = firstOwedTick(state, lastTick) ?? Number.POSITIVE_INFINITY;
-  return Math.min(owed - 1, Math.max(joinedAt, state.since), now);
+  const since = Math.min(owed - 1, Math.max(joinedAt, state.since), now);
+  const former = storedTicksOf(state);
+  if (former === undefined || owed <= now || !Number.isFinite(owed)) return since;
+  // 5. The old timing's next run may have moved to a time that has passed.
+  const last = Math.max(state.since, lastTick ?? state.since);
+  const moved = movedTick({ former, tickAfter, timeZone: timing.timeZone, last, owed, now: since });
+  return moved === undefined ? since : moved - 1;
 }
 
 /** The tick after `from` that a former timing owes, unless the new one makes up for it. */

@@ -48,6 +48,11 @@ export class TimeZone {
     }
   }
 
+  /** The date on the wall at that instant, in days since 1970. */
+  dayOf(instant: number): number {
+    return Number.isFinite(instant) ? Math.floor((instant + this.#offsetAt(instant)) / 86_400_000) : instant;
+  }
+
   /** The first wall time that the clock has not reached before `instant`. */
   #firstNewWall(instant: number, offset: number): number {
     const earlier = instant - CHANGE_MS_MAX;

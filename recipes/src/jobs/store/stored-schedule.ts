@@ -87,6 +87,8 @@ export function decodeSchedule(bytes: Buffer): Stored | undefined {
 export class StoredSchedule {
   /** As it is by now. It must be loaded first. */
   stored: Stored | undefined;
+  /** A tick that has passed, and that the next job gets all the same. */
+  movedTick: number | undefined;
   readonly path: string;
   readonly #layout: JobLayout;
   readonly #name: string;
@@ -133,7 +135,7 @@ export class StoredSchedule {
   #addJob(scope: ScheduleScope, stored: Stored): Stored {
     const { data, priority = 0, options } = stored;
     const now = scope.time.earliest;
-    const tick = ticksOfStored(stored)(Math.max(stored.tick, now));
+    const tick = this.movedTick ?? ticksOfStored(stored)(Math.max(stored.tick, now));
     const serial = scope.newSerial();
     const id = `${this.#name}@${serial}`;
     const untried = { attempts: 0, crashes: 0, kib: data.length >> 10, key: undefined };

@@ -53,6 +53,20 @@ describe('a stored schedule', () => {
     expect(runs.map(({ job }) => Number(job.schedule?.tick))).toEqual([midnight + MINUTE]);
   });
 
+  it.each([
+    ['7 * * * *', '10,40 * * * *', [7]],
+    ['3 * * * *', '10,40 * * * *', []],
+    ['7,12 * * * *', '10,40 * * * *', []],
+  ])('that changes at minute 8 to %s from %s runs the passed ticks %j', async (cron, former, minutes) => {
+    const { ask, runTo, serve, runs, midnight } = await withSchedule('ok');
+    await ask((queue) => queue.setSchedule('s', { cron: former }, 'ok'));
+    for (let minute = 1; minute <= 8; minute++) await runTo(minute);
+    for (const data of ['ok', 'ok']) await ask((queue) => queue.setSchedule('s', { cron }, data));
+    await serve();
+    for (const minute of [9, 10, 11]) await runTo(minute);
+    expect(runs.map(({ job }) => (Number(job.schedule?.tick) - midnight) / MINUTE)).toEqual(minutes);
+  });
+
   it('does not repeat a tick that has run while the call that creates it was under way', async () => {
     const { run, jobs, ask, serveElsewhere, runs } = await withFeatures();
     await run.perform(() => jobs.setSchedule('other', { everyMs: DAY }, 'ok'));
