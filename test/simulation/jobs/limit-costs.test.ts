@@ -86,3 +86,19 @@ it.each<CrewOptions>([
   await run.runUntil(() => starts.length === names.length, 20_000);
   expect(starts.map(({ name }) => name)).toEqual(names);
 });
+
+it.each<CrewOptions>([{ workers: 1 }, { workers: 3 }, { workers: [4, 4, 1] }, { workers: 8, partitions: 4 }])(
+  'it keeps the order of jobs with keys too: %j',
+  LONG,
+  async (crew) => {
+    const { run, jobs, starts } = await withCrew(crew);
+    await run.perform(() => jobs.configure({ concurrency: 1 }));
+    const names = numbers(200);
+    const keyOf = (index: number) => (index % 7 === 6 ? undefined : `key${index % 7 < 4 ? 0 : index % 7}`);
+    await run.perform(() =>
+      jobs.addBulk(names.map((name, index) => ({ data: `${name} ${index % 3}`, key: keyOf(index) }))),
+    );
+    await run.runUntil(() => starts.length === names.length, 20_000);
+    expect(starts.map(({ name }) => name)).toEqual(names);
+  },
+);

@@ -42,6 +42,8 @@ export interface PickedFolder {
   forget(picked: Picked): void;
   /** The server has refused to delete the ticket. If that is because it is gone, sets `isGone` and returns true. */
   onRefused(picked: Picked, code: string): boolean;
+  /** Whether the source knows by now of a ticket that comes before this one. */
+  isOvertaken?(picked: Picked): boolean;
   /** The folder may have tickets that the source has missed. */
   outdate(): void;
 }
