@@ -7,7 +7,7 @@
 export type Jsonified<T> = { same: T; changed: Parsed<T> }[KeyOf<Verdict<T>>];
 
 /** While `T` is open, the compiler takes this for the union of its branches. That is `string`, which stands for `same`. */
-type Verdict<T> = [Parsed<T>] extends [T] ? string : 'changed';
+type Verdict<T> = [Parsed<T>, T] extends [T, Parsed<T>] ? string : 'changed';
 
 /** The outer condition makes the compiler put that union in. */
 type KeyOf<Answer> = Answer extends unknown ? (string extends Answer ? 'same' : 'changed') : never;

@@ -81,6 +81,7 @@ interface Mail { readonly to: string; at: Date }
 const same: true[] = [] as (
   | Same<Jsonified<Mail>, { readonly to: string; at: string }>
   | Same<Jsonified<{ a?: Date; b: [Date | null, 1]; c: URL[]; d: any; e(): void }>, { a?: string; b: [string | null, 1]; c: string[]; d: any }>
+  | Same<Jsonified<Date | string>, string> | Same<Jsonified<{ at: Date | string }>, { at: string }>
   | Same<Jsonified<Tree>['children'][0]['at'], string>
   | Same<Jsonified<Json>, Json> | Same<Jsonified<unknown>, unknown> | Same<Jsonified<any>, any> | Same<Jsonified<void>, void>
   | Same<Jsonified<Buffer>, Buffer> | Same<Jsonified<boolean>, boolean>
