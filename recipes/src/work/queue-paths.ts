@@ -2,12 +2,18 @@
 import { type CuratorFramework, hasCode, joinPath, nameOf, parentOf } from 'zookeeper-client-ts';
 import { REPEATABLE } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
+import { childrenOf } from '../requests/listing.ts';
 
 /** Consumers of all versions ignore a child of the queue that has this prefix. */
 export const MARK_PREFIX = 'producer-';
 
 const JOB_FOLDERS = /^(jobs|running|keys|workers|waiting|delayed|blocked|done|failed|layout-2)$/;
+const INNER_JOB_FOLDERS =
+  /\/((waiting|delayed|blocked|done|failed)\/\d+|layout-2\/(settings|rate|slots|seats|schedules|cancels))$/;
 const OTHER_JOB_CHILDREN = /^(active|lookout|repair|intake-\d+|producer-[\da-f-]{36})$/;
+
+/** The name of an item of Curator's queues. */
+export const ITEM_NAME = /^(queue|qn)-.*\d{9}$/;
 
 /** Whether a job queue owns its child of this name (`jobs/store/layout.ts`). */
 export const isOfJobQueue = (name: string): boolean => JOB_FOLDERS.test(name) || OTHER_JOB_CHILDREN.test(name);
@@ -68,6 +74,21 @@ export async function refuseInnerQueue(client: CuratorFramework, path: string, s
     const problem = `${path} can't be a queue, because ${folder} belongs to the job queue ${outer}`;
     throw new RecipeStateError(`${problem}: choose a path outside ${folder}`, { path });
   }
+}
+
+/** Whether a job queue would have created this path, so that {@link createQueuePath} is never asked for it. */
+export const mayBeJobFolder = (path: string): boolean => JOB_FOLDERS.test(nameOf(path)) || INNER_JOB_FOLDERS.test(path);
+
+/**
+ * For the first use of one of Curator's queues. One that has items there goes on working.
+ * @throws RecipeStateError if the path is itself a folder of a job queue
+ */
+export async function refuseJobFolder(client: CuratorFramework, path: string, signal?: AbortSignal): Promise<void> {
+  if (!mayBeJobFolder(path)) return;
+  await refuseInnerQueue(client, path, signal).catch(async (error: unknown) => {
+    if (!(error instanceof RecipeStateError)) throw error;
+    if (!(await childrenOf(client, path)).some((name) => ITEM_NAME.test(name))) throw error;
+  });
 }
 
 export const innerQueueError = (path: string, inner: string): RecipeStateError =>

@@ -2,15 +2,13 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { toGroups } from '../../requests/batches.ts';
 import { Reader } from '../../requests/reader.ts';
-import { isJobQueue, isOfJobQueue } from '../../work/queue-paths.ts';
+import { ITEM_NAME, isJobQueue, isOfJobQueue } from '../../work/queue-paths.ts';
 import type { JobLayout } from './layout.ts';
+import { decodeRecord } from './record.ts';
+import { decodeSchedule } from './stored-schedule.ts';
 import { readPrefixed, readTicket } from './ticket.ts';
 
 const LISTS_MAX = 1_000;
-/** The name of an item of Curator's queues. */
-const ITEM = /^(queue|qn)-.*\d{9}$/;
-/** What the data of such an item begins with, unless it is raw. */
-const ITEM_VERSION = Buffer.of(0, 1, 0, 1);
 
 /** Resolves to its path. @param names the children of the queue's path */
 export async function findInnerQueue(
@@ -19,14 +17,22 @@ export async function findInnerQueue(
   names: readonly string[],
 ): Promise<string | undefined> {
   const reader = new Reader(client);
-  // The program names the children of these, so a name proves nothing there.
-  const named = [layout.jobs, layout.keys, layout.seats, layout.schedules];
+  // The program names the children of these, so only the data tells ours from an item.
+  const named = new Map<string, (data: Buffer) => unknown>([
+    [layout.jobs, decodeRecord],
+    [layout.keys, (data) => /^-?\d+$/.test(data.toString())],
+    [layout.seats, (data) => data.indexOf('{"seats":') === 0],
+    [layout.schedules, decodeSchedule],
+  ]);
   const isQueue = async (path: string, children: readonly string[]): Promise<boolean> => {
     if (children.includes('workers') && (await isJobQueue(client, path))) return true;
-    const items = children.filter((name) => ITEM.test(name));
-    if (!named.includes(path)) return items.length > 0;
-    for (const name of items)
-      if ((await reader.data(`${path}/${name}`))?.data.subarray(0, 4).equals(ITEM_VERSION)) return true;
+    const items = children.filter((name) => ITEM_NAME.test(name));
+    const isOurs = named.get(path);
+    if (isOurs === undefined) return items.length > 0;
+    for (const name of items) {
+      const znode = await reader.data(`${path}/${name}`);
+      if (znode !== undefined && !isOurs(znode.data)) return true;
+    }
     return false;
   };
   const search = async (paths: readonly string[]): Promise<string | undefined> => {
