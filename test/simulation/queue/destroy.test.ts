@@ -131,7 +131,7 @@ describe.each(Object.entries(KINDS))('an inner queue of %s', (_, open) => {
     },
   );
 
-  it.each(['/mail/failed', '/mail/failed/late', '/mail/jobs/urgent', '/mail/done/0/a/b'])(
+  it.each(['/mail/failed', '/mail/jobs', '/mail/keys', '/mail/failed/late', '/mail/jobs/urgent', '/mail/done/0/a/b'])(
     'that is stored at %s opens, and stops the outer destroy',
     async (path) => {
       const run = await connected();
@@ -172,4 +172,29 @@ it('no job queue is created in the folder of failed jobs, and an id that looks l
   await expect(run.perform(KINDS.jobs(run.client, '/mail/failed').add)).rejects.toMatchObject({ code: 'RECIPE_STATE' });
   await run.perform(() => outer.destroy());
   expect(run.textAt('/mail/jobs')).toBeUndefined();
+});
+
+describe.each(['/mail/failed', '/mail/jobs', '/mail/waiting/1'])('the folder %s of a job queue', (path) => {
+  const REFUSAL = 'belongs to the job queue /mail';
+
+  it.each(Object.entries(CURATORS))('takes no item of %s', async (_, open) => {
+    const run = await connected();
+    await run.perform(KINDS.jobs(run.client, '/mail').add);
+    const before = treeAt(run, '/mail');
+    const inner = open(run.client, path);
+    for (const _ of [1, 2]) await expect(run.perform(inner.add)).rejects.toThrow(REFUSAL);
+    expect(treeAt(run, '/mail')).toEqual(before);
+  });
+
+  it('refuses consumers', async () => {
+    const run = await connected();
+    await run.perform(KINDS.jobs(run.client, '/mail').add);
+    await expect(run.perform(() => new SimpleDistributedQueue(run.client, path).take())).rejects.toThrow(REFUSAL);
+    const errors: unknown[] = [];
+    const queue = new DistributedQueue(run.client, path, { serializer });
+    queue.on('error', (error) => errors.push(error));
+    await run.perform(() => queue.onMessage(() => undefined));
+    await run.runFor(1_000);
+    expect(errors.join()).toContain(REFUSAL);
+  });
 });

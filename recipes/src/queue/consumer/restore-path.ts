@@ -7,9 +7,10 @@
  */
 import { type CuratorFramework, EventType } from 'zookeeper-client-ts';
 import { isOutage } from 'zookeeper-client-ts/internal';
+import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, RecipeLoop, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
-import { createQueuePath } from '../../work/queue-paths.ts';
+import { createQueuePath, refuseJobFolder } from '../../work/queue-paths.ts';
 
 /** Between two creations. A recursive delete repeats until the tree stays empty, and must be able to end. */
 const PAUSE_MS = 500;
@@ -17,7 +18,7 @@ const PAUSE_MS = 500;
 interface RestoreOptions {
   readonly keepPaths: boolean | undefined;
   readonly signal: AbortSignal;
-  /** Receives the error if the path is missing at the start, and can't be created. */
+  /** Receives the error if the path is missing at the start and can't be created, or is a folder of a job queue. */
   readonly onRefused?: ((error: unknown) => void) | undefined;
 }
 
@@ -36,6 +37,11 @@ export async function restorePath(client: CuratorFramework, path: string, option
   const step = async (): Promise<Next<never>> => {
     if (!watches.has(path)) {
       isMissing = !(await watches.read(path, (watcher) => client.checkExists(path, { watcher, signal })));
+      if (!isMissing && onRefused !== undefined)
+        await refuseJobFolder(client, path, signal).catch((error: unknown) => {
+          if (!(error instanceof RecipeStateError)) throw error;
+          onRefused?.(error);
+        });
       if (!isMissing) onRefused = undefined;
       // An event has overtaken the reply, and causes another step.
       if (!watches.has(path)) return SLEEP;
