@@ -102,3 +102,12 @@ it.each<CrewOptions>([{ workers: 1 }, { workers: 3 }, { workers: [4, 4, 1] }, { 
     expect(starts.map(({ name }) => name)).toEqual(names);
   },
 );
+
+it('a worker with room for more does not pause between the jobs of such a queue', LONG, async () => {
+  const { run, jobs, starts } = await withCrew({ workers: [8] });
+  await run.perform(() => jobs.configure({ concurrency: 1 }));
+  await run.perform(() => jobs.addBulk(numbers(200).map((name) => ({ data: `${name} 0` }))));
+  await run.runUntil(() => starts.length === 200, 20_000);
+  // A wait for the next list of claims takes at least 25 ms.
+  expect(Number(starts[199]?.at) - Number(starts[0]?.at)).toBeLessThan(200 * 20);
+});
