@@ -86,3 +86,28 @@ it.each<CrewOptions>([
   await run.runUntil(() => starts.length === names.length, 20_000);
   expect(starts.map(({ name }) => name)).toEqual(names);
 });
+
+it.each<CrewOptions>([{ workers: 1 }, { workers: 3 }, { workers: [4, 4, 1] }, { workers: 8, partitions: 4 }])(
+  'it keeps the order of jobs with keys too: %j',
+  LONG,
+  async (crew) => {
+    const { run, jobs, starts } = await withCrew(crew);
+    await run.perform(() => jobs.configure({ concurrency: 1 }));
+    const names = numbers(200);
+    const keyOf = (index: number) => (index % 7 === 6 ? undefined : `key${index % 7 < 4 ? 0 : index % 7}`);
+    await run.perform(() =>
+      jobs.addBulk(names.map((name, index) => ({ data: `${name} ${index % 3}`, key: keyOf(index) }))),
+    );
+    await run.runUntil(() => starts.length === names.length, 20_000);
+    expect(starts.map(({ name }) => name)).toEqual(names);
+  },
+);
+
+it('a worker with room for more does not pause between the jobs of such a queue', LONG, async () => {
+  const { run, jobs, starts } = await withCrew({ workers: [8] });
+  await run.perform(() => jobs.configure({ concurrency: 1 }));
+  await run.perform(() => jobs.addBulk(numbers(200).map((name) => ({ data: `${name} 0` }))));
+  await run.runUntil(() => starts.length === 200, 20_000);
+  // A wait for the next list of claims takes at least 25 ms.
+  expect(Number(starts[199]?.at) - Number(starts[0]?.at)).toBeLessThan(200 * 20);
+});
