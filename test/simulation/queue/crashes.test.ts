@@ -76,7 +76,7 @@ it.each(['callback', 'serializer'])(
     const queue = new DistributedPriorityQueue(run.other, '/queue', { serializer: string });
     await run.performElsewhere(() => Promise.all([queue.put('poison', 1), queue.put('good', 2)]));
     const got: string[] = [];
-    for (const client of await moreClients(run, 3)) {
+    for (const client of await moreClients(run, 4)) {
       await run.performElsewhere(() => queue.put('urgent', 0));
       const crashAt = (value, place) => {
         if (value === 'poison' && place === where) void client.zookeeper.close();
