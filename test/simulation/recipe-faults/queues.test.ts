@@ -111,6 +111,7 @@ async function runQueue(life: Life, delivery: Delivery, newQueueOf: NewQueue): P
       // It would be delivered again.
       if (delivery === 'at-least-once' && actor.chance(0.1)) {
         activity.giveUp();
+        jobs.requeued(message.value);
         return await message.requeue();
       }
       await message.ack();

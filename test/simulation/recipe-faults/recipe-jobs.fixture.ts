@@ -26,10 +26,19 @@ export class Jobs {
   /** Producers that are not done. */
   readonly producing = new Set<Actor>();
   readonly #wait: Wait;
+  /** The last pause of each requeued value. */
+  readonly #pauses = new Map<string, { readonly ms: number; readonly endsAt: number }>();
 
   constructor(run: RecipeWorld) {
     this.run = run;
-    this.#wait = run.awaits('a delivery', () => run.childrenOf(JOBS).length > 0, DELAY_MS_MAX);
+    const paused = () => [...this.#pauses.values()].filter(({ endsAt }) => endsAt > run.world.nowMs).length;
+    this.#wait = run.awaits('a delivery', () => run.childrenOf(JOBS).length > paused(), DELAY_MS_MAX);
+  }
+
+  /** The value is not due for a second, and for twice as long each further time. */
+  requeued(value: string): void {
+    const ms = 2 * (this.#pauses.get(value)?.ms ?? 500);
+    this.#pauses.set(value, { ms, endsAt: this.run.world.nowMs + ms });
   }
 
   /** The last of the actors are the producers. */
