@@ -40,6 +40,17 @@ export async function createQueuePath(
     });
 }
 
+/** {@link createQueuePath} for a caller that stores an item at once. So a temporary queue needs no other child. */
+export async function createPathForItem(
+  client: CuratorFramework,
+  path: string,
+  keepPaths: boolean | undefined,
+): Promise<void> {
+  if (keepPaths !== false) return await createQueuePath(client, path, keepPaths);
+  await refuseInnerQueue(client, path);
+  await client.createContainers(path);
+}
+
 /** The server deletes only a container that has had a child. So this one gets a child for the length of a transaction. */
 async function createTemporary(client: CuratorFramework, path: string): Promise<void> {
   const { op } = client;
