@@ -28,6 +28,8 @@ interface DestroyedQueue {
   /** What the names of its items begin with. */
   readonly prefix: string;
   readonly lockPath?: string;
+  /** Releases the locks of the caller's own consumers, which may wait for this very call. */
+  readonly releaseOwn?: () => void;
 }
 
 /** @throws RecipeStateError if a job queue has the path, another queue lies in this one's folders, or a lock stays */
@@ -51,7 +53,7 @@ export async function destroyItems(client: CuratorFramework, queue: DestroyedQue
     );
   }
   if (lockPath !== undefined) {
-    await untilUnlocked(client, { path, prefix, lockPath });
+    await untilUnlocked(client, queue, lockPath);
     await deleteChildren(client, unreadable, await childrenOf(client, unreadable));
     await deleteMarks(client, lockPath);
   }
@@ -62,7 +64,8 @@ export async function destroyItems(client: CuratorFramework, queue: DestroyedQue
 /** No lock can be added, because the items are gone. */
 async function untilUnlocked(
   client: CuratorFramework,
-  { path, prefix, lockPath }: Required<DestroyedQueue>,
+  { path, prefix, releaseOwn }: DestroyedQueue,
+  lockPath: string,
 ): Promise<void> {
   const endAt = client.clock.now() + CLOSE_MS;
   for (;;) {
@@ -72,6 +75,7 @@ async function untilUnlocked(
     if (client.clock.now() >= endAt)
       throw new RecipeStateError(`${problem}: close its consumers, and call destroy() again`, { path });
     await pauseWhileOpen(client, LOCKS_POLL_MS);
+    releaseOwn?.();
   }
 }
 

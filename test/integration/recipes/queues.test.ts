@@ -1116,8 +1116,9 @@ describe('SimpleDistributedQueue', () => {
   it('waits for an item, also when the container was deleted (CURATOR-308)', async () => {
     const client = await newClient();
     const queue = await newSimple(client);
+    await client.createContainers('/simple');
     const taking = queue.take();
-    await expect.poll(() => client.checkExists('/simple')).toBeDefined();
+    expect(await queue.peek()).toBeUndefined();
     await client.delete('/simple');
     await (await newSimple()).offer(Buffer.from('item'));
     expect(text(await taking)).toBe('item');

@@ -67,15 +67,21 @@ describe('good messages', () => {
     }
   });
 
-  it.each(['at once', 'later'])('that are put %s do not starve behind slow failures', async (when) => {
+  it.each([
+    ['at once', 1],
+    ['later', 1],
+    ['at once', 2],
+    ['later', 2],
+  ])('that are put %s do not starve behind the slow failures of %i consumers', async (when, count) => {
     const run = await connected();
     const { queue } = newQueue(run.client);
     const put = (values) => run.perform(() => Promise.all(values.map((value) => queue.put(value))));
-    await put(named('bad', 20));
+    await put(named('bad', 20 * count));
     if (when === 'at once') await put(named('good', 10));
     let done = 0;
     const timeOut = () => new Promise((_, reject) => run.client.clock.after(2_000, () => reject(new Error('timeout'))));
-    queue.onMessage((value) => (value.startsWith('bad') ? timeOut() : done++), { retryPauseMs: 1 });
+    for (const client of await moreClients(run, count))
+      newQueue(client).queue.onMessage((value) => (value.startsWith('bad') ? timeOut() : done++), { retryPauseMs: 1 });
     await run.runFor(10_000);
     if (when === 'later') await put(named('good', 10));
     await run.runFor(50_000);

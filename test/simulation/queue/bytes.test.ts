@@ -101,6 +101,15 @@ describe('a full queue', () => {
     expect([run.childrenAt('/queue'), errors]).toEqual([[], []]);
   });
 
+  it('lets a loop put, up to half as much again', async () => {
+    const run = await connected();
+    const { queue } = newQueue(run.client, OPTIONS);
+    await run.perform(() => queue.put('first'));
+    await run.perform(() => next(consumerOf(queue)));
+    while (await run.perform(() => isStored(queue.put(text(90_000)))));
+    expect(run.childrenAt('/queue')).toHaveLength(1 + 16);
+  });
+
   it('does not count unreadable items', async () => {
     const run = await connected();
     const junk = { mode: 'PERSISTENT_SEQUENTIAL', data: text(400_000), parents: true } as const;

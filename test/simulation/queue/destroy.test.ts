@@ -69,6 +69,19 @@ describe('destroy', () => {
     expect(run.childrenAt('/queue')).toHaveLength(1);
   });
 
+  it('may be called by a callback, beside items that it has fetched', async () => {
+    const run = await connected();
+    const { queue } = newQueue(run.client);
+    await run.perform(() => Promise.all(numbers(3).map((value) => queue.put(value))));
+    await run.perform(
+      () =>
+        new Promise((resolve) =>
+          queue.onMessage(() => resolve(queue.destroy()) ?? new Promise(() => undefined), { prefetch: 3 }),
+        ),
+    );
+    expect(run.childrenAt('/')).toEqual(['zookeeper']);
+  });
+
   it('waits for a held message, and consumers wait without creating the paths again', async () => {
     const run = await connected();
     const { queue } = newQueue(run.client);

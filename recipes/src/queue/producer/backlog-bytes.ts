@@ -31,6 +31,8 @@ const ITEM_BYTES = 100;
 const LARGE_BYTES = 64 * 1024;
 /** A producer looks again when the queue may have grown by this part of the bound. */
 const STEP = 1 / 8;
+/** Follow-ups may exceed the bound by this part of it. Otherwise a consumer that puts could never make room. */
+const FOLLOW_UP_ROOM = 1 / 2;
 /** How many stats a measurement reads: first one for so many items, and more if the queue seems half full. */
 const SAMPLES = { min: 32, itemsEach: 16, max: 1_024, confirming: 4_096 };
 /** A longer queue is listed at most once in a millisecond for each {@link ITEMS_PER_MS} items. */
@@ -109,7 +111,7 @@ export class BacklogBytes {
 
   /** Reserves room until {@link onEnded}, or returns the refusal. */
   take(bytes: number, { isFollowUp }: { readonly isFollowUp?: boolean | undefined }): QueueFullError | undefined {
-    if (isFollowUp || this.#fits(bytes)) {
+    if (this.#fits(isFollowUp ? bytes - this.#max * FOLLOW_UP_ROOM : bytes)) {
       this.#sending += bytes;
       return undefined;
     }

@@ -96,7 +96,7 @@ export class Claims {
     // The acknowledgement that has made room would outdate a new list.
     if (this.#isFull && this.#isRefreshDue()) return SLEEP;
     // A list that is due has come first, so no new item waits behind the retries for good.
-    if (!this.#hasDue) view.items.resumeAll(this.#clock.now());
+    if (!this.#hasDue) view.items.resumeSome(this.#clock.now());
     const item = this.#next();
     if (item === undefined || !this.#isDue(item)) {
       view.turns.onIdle();
@@ -130,7 +130,8 @@ export class Claims {
   }
 
   /** The server has given us the item. */
-  onWon(claim: Claim): void {
+  onWon(claim: Claim, { isRetry = false } = {}): void {
+    this.#view.items.onWon(claim.item, { isRetry });
     claim.isWon = true;
     this.#undecided--;
     this.#view.turns.onSuccess(claim.startedAt);

@@ -6,6 +6,7 @@
 import { compareItems, type ItemName } from '../item/item-names.ts';
 
 const OTHERS_PER_RETRY = 4;
+const RESUMED_SHARE = 1 / 16;
 
 export class QueueIndex {
   readonly #items = new Map<string, ItemName>();
@@ -15,8 +16,9 @@ export class QueueIndex {
   readonly #claims = new Map<ItemName, object>();
   /** The claims that wait for a retry. The array is their owner. Sorted, the next one last. */
   readonly #postponed: { readonly item: ItemName; readonly resumeAt: number }[] = [];
-  /** How many claims must come before the next of those. */
-  #claimsOwed = 0;
+  readonly #resumed = new WeakSet<ItemName>();
+  /** How many other items must be won before the next retry. */
+  #othersOwed = 0;
   readonly #everHeld = new WeakSet<ItemName>();
   /** Sorted, the next one last. */
   #free: ItemName[] = [];
@@ -86,7 +88,6 @@ export class QueueIndex {
   }
 
   claim(item: ItemName, owner: object): void {
-    if (owner !== this.#postponed && this.#claimsOwed > 0) this.#claimsOwed--;
     this.#claims.set(item, owner);
     this.#place(item);
   }
@@ -118,20 +119,30 @@ export class QueueIndex {
 
   /** Frees an item whose time has come, if the others have had their turn. It keeps its rank, so slow failures would starve them. */
   resumeOne(now: number): void {
-    if (this.#claimsOwed > 0 || this.nextResumeAt > now) return;
+    if (this.#othersOwed > 0 || this.nextResumeAt > now) return;
     this.#resumeNext();
-    // The first claim is probably its own.
-    this.#claimsOwed = 1 + OTHERS_PER_RETRY;
+    this.#othersOwed = OTHERS_PER_RETRY;
   }
 
-  /** Frees all items whose time has come. It is for when no other item is left. */
-  resumeAll(now: number): void {
-    while (this.nextResumeAt <= now) this.#resumeNext();
+  /** For when no other item is left. New items wait for those that it frees, and a list may follow them. */
+  resumeSome(now: number): void {
+    for (let left = this.#postponed.length * RESUMED_SHARE; left > 0 && this.nextResumeAt <= now; left--)
+      this.#resumeNext();
+  }
+
+  /** Whether an item that has failed elsewhere must be postponed, although its pause is over. */
+  isOutOfTurn(item: ItemName): boolean {
+    return this.#othersOwed > 0 && !this.#resumed.has(item);
+  }
+
+  onWon(item: ItemName, { isRetry }: { readonly isRetry: boolean }): void {
+    this.#resumed.delete(item);
+    this.#othersOwed = isRetry ? OTHERS_PER_RETRY : Math.max(this.#othersOwed - 1, 0);
   }
 
   #resumeNext(): void {
     const next = this.#postponed.pop();
-    if (next !== undefined) this.release(next.item, this.#postponed);
+    if (next !== undefined && this.release(next.item, this.#postponed)) this.#resumed.add(next.item);
   }
 
   #noteHeld(name: string): void {
