@@ -96,8 +96,11 @@ export class Claims {
     // The acknowledgement that has made room would outdate a new list.
     if (this.#isFull && this.#isRefreshDue()) return SLEEP;
     // A list that is due has come first, so no new item waits behind the retries for good.
-    if (!this.#hasDue) view.items.resumeSome(this.#clock.now());
-    const item = this.#next();
+    let item = this.#next();
+    if (item === undefined || !this.#isDue(item)) {
+      view.items.resumeSome(this.#clock.now());
+      item = this.#next();
+    }
     if (item === undefined || !this.#isDue(item)) {
       view.turns.onIdle();
       const resumeMs = view.items.nextResumeAt - this.#clock.now();
@@ -174,12 +177,8 @@ export class Claims {
     const { itemsBeforeRefresh = Number.POSITIVE_INFINITY, msBeforeRefresh = Number.POSITIVE_INFINITY } = this.#options;
     if (this.#claimedSinceList >= itemsBeforeRefresh || this.#clock.now() - this.#listedAt >= msBeforeRefresh)
       return true;
-    return !this.#hasDue;
-  }
-
-  get #hasDue(): boolean {
     const next = this.#next();
-    return next !== undefined && this.#isDue(next);
+    return next === undefined || !this.#isDue(next);
   }
 
   #next(): ItemName | undefined {
