@@ -12,7 +12,7 @@
  */
 import { sequenceOf, type Zxid } from 'zookeeper-client-ts';
 import { compareCounters, sequenceSuffix } from 'zookeeper-client-ts/internal';
-import { MARK_PREFIX } from '../../work/exactly-once.ts';
+import { MARK_PREFIX } from '../../work/queue-paths.ts';
 
 /** What all names of items begin with. */
 export const ITEM_PREFIX = 'queue-';
