@@ -30,11 +30,13 @@ describe('the order of jobs', () => {
     expect(startedAt.map((at) => Math.floor((at - addedAt) / 200))).toEqual([100]);
   });
 
-  it('an outage before the add does not lengthen the delay', async () => {
+  it.each(['the add', 'an earlier add'])('an outage that holds up %s does not lengthen the delay', async (held) => {
     const { run, jobs, info } = await withJobs();
+    const add = () => jobs.add('later', { id: 'id', delayMs: 5000 });
+    if (held === 'an earlier add') await run.perform(() => jobs.add('first'));
     run.wire.refuses = true;
     run.world.network.block('c1', 's1');
-    const adding = jobs.add('later', { id: 'id', delayMs: 5000 });
+    const adding = held === 'the add' ? add() : jobs.add('earlier').then(add);
     await run.runFor(2000);
     run.wire.refuses = false;
     run.world.network.unblock('c1', 's1');
