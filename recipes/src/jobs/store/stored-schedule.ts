@@ -89,6 +89,8 @@ export class StoredSchedule {
   stored: Stored | undefined;
   /** A tick that has passed, and that the next job gets all the same. */
   movedTick: number | undefined;
+  /** That of a job that a change replaces. The next job keeps it, because it tells when the last run was. */
+  addedAt: number | undefined;
   readonly path: string;
   readonly #layout: JobLayout;
   readonly #name: string;
@@ -140,7 +142,8 @@ export class StoredSchedule {
     const id = `${this.#name}@${serial}`;
     const untried = { attempts: 0, crashes: 0, kib: data.length >> 10, key: undefined };
     const ticket = toTicket({ id, serial, priority, dueAt: tick, isDelayed: true, ...untried });
-    scope.create(this.#layout, { ticket, addedAt: now, data, options, schedule: { name: this.#name, tick } });
+    const addedAt = this.addedAt ?? now;
+    scope.create(this.#layout, { ticket, addedAt, data, options, schedule: { name: this.#name, tick } });
     return { ...stored, job: id, tick };
   }
 }

@@ -55,7 +55,8 @@ describe('a stored schedule', () => {
 
   it.each([
     ['7 * * * *', '10,40 * * * *', [7]],
-    ['3 * * * *', '10,40 * * * *', []],
+    ['3 * * * *', '10,40 * * * *', [3]],
+    ['3 * * * *', '0,10,40 * * * *', []],
     ['7,12 * * * *', '10,40 * * * *', []],
   ])('that changes at minute 8 to %s from %s runs the passed ticks %j', async (cron, former, minutes) => {
     const { ask, runTo, serve, runs, midnight } = await withSchedule('ok');
@@ -65,6 +66,23 @@ describe('a stored schedule', () => {
     await serve();
     for (const minute of [9, 10, 11]) await runTo(minute);
     expect(runs.map(({ job }) => (Number(job.schedule?.tick) - midnight) / MINUTE)).toEqual(minutes);
+  });
+
+  it.each([
+    ['new data', '2,12,42 * * * *', 3],
+    ['another timing', '2,11,42 * * * *', 3],
+    ['a late run', undefined, 6],
+  ])('runs a tick that has moved into the past after %s', async (_, between, servedFrom) => {
+    const { ask, runTo, serve, runs, midnight } = await withSchedule('ok');
+    await ask((queue) => queue.setSchedule('s', { cron: '2,12,42 * * * *' }, 'ok'));
+    for (let minute = 1; minute <= 10; minute++) {
+      await runTo(minute);
+      if (minute === servedFrom) await serve();
+    }
+    if (between !== undefined) await ask((queue) => queue.setSchedule('s', { cron: between }, 'new'));
+    await ask((queue) => queue.setSchedule('s', { cron: '8 * * * *' }, 'ok'));
+    for (const minute of [11, 12, 13]) await runTo(minute);
+    expect(runs.map(({ job }) => (Number(job.schedule?.tick) - midnight) / MINUTE)).toEqual([2, 8]);
   });
 
   it('does not repeat a tick that has run while the call that creates it was under way', async () => {
