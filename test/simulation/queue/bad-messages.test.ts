@@ -98,6 +98,21 @@ describe('good messages', () => {
     expect([message.value, run.server.database.lastZxid - before < 10]).toEqual(['good', true]);
   });
 
+  it('that have failed in an outage come to a new consumer in their order, and without a gap', async () => {
+    const values = named('bad', 200);
+    const { run, queue } = await consuming({ kind: 'plain', values });
+    await run.runFor(5_000);
+    await run.perform(() => queue.close());
+    await run.runFor(60_000);
+    const calls = [];
+    await run.performElsewhere(() => {
+      newQueue(run.other).queue.onMessage((value) => void calls.push({ value, at: run.world.nowMs }));
+    });
+    await run.runFor(10_000);
+    expect(calls.map(({ value }) => value)).toEqual(values);
+    expect(calls[1].at - calls[0].at).toBeLessThan(50);
+  });
+
   it('overtake bad ones that share the first priority', async () => {
     const rankOf = (at: number) => Number(at >= 3);
     const { run, done } = await consuming({
