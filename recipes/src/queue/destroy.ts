@@ -22,6 +22,8 @@ const DELETES_MAX = 1_000;
 /** A requeue moves an item past a list. The limit ends the call beside a producer that never pauses. */
 const PASSES_MAX = 10;
 const LOCKS_POLL_MS = 50;
+/** The caller may be the body of a loop, which no async context shows. */
+const OWN_WORK_MS = CLOSE_MS - 1_000;
 
 interface DestroyedQueue {
   readonly path: string;
@@ -30,6 +32,8 @@ interface DestroyedQueue {
   readonly lockPath?: string;
   /** Releases the locks of the caller's own consumers, which may wait for this very call. */
   readonly releaseOwn?: () => void;
+  /** The caller is one of the queue's callbacks, so it is no use to wait for its message. */
+  readonly isInCallback?: boolean;
 }
 
 /** @throws RecipeStateError if a job queue has the path, another queue lies in this one's folders, or a lock stays */
@@ -64,18 +68,22 @@ export async function destroyItems(client: CuratorFramework, queue: DestroyedQue
 /** No lock can be added, because the items are gone. */
 async function untilUnlocked(
   client: CuratorFramework,
-  { path, prefix, releaseOwn }: DestroyedQueue,
+  { path, prefix, releaseOwn, isInCallback }: DestroyedQueue,
   lockPath: string,
 ): Promise<void> {
-  const endAt = client.clock.now() + CLOSE_MS;
+  const begunAt = client.clock.now();
+  const releasesAfterMs = isInCallback ? [0, OWN_WORK_MS] : [OWN_WORK_MS];
   for (;;) {
     const held = (await childrenOf(client, lockPath)).find((name) => name.startsWith(prefix));
     if (held === undefined) return;
     const problem = `the queue ${path} is emptied, but stays, because a consumer still holds ${held}`;
-    if (client.clock.now() >= endAt)
+    const waitedMs = client.clock.now() - begunAt;
+    if (waitedMs >= (releasesAfterMs[0] ?? Number.POSITIVE_INFINITY)) {
+      releasesAfterMs.shift();
+      releaseOwn?.();
+    } else if (waitedMs >= CLOSE_MS)
       throw new RecipeStateError(`${problem}: close its consumers, and call destroy() again`, { path });
     await pauseWhileOpen(client, LOCKS_POLL_MS);
-    releaseOwn?.();
   }
 }
 

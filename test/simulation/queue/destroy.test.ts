@@ -82,6 +82,26 @@ describe('destroy', () => {
     expect(run.childrenAt('/')).toEqual(['zookeeper']);
   });
 
+  it("lets its own object's work finish", async () => {
+    const run = await connected();
+    const { queue, errors } = newQueue(run.client);
+    await run.perform(() => queue.put('slow'));
+    const message = await run.perform(() => next(consumerOf(queue)));
+    const { destroyed } = await run.perform(() => ({ destroyed: queue.destroy() }));
+    await run.runFor(2_000);
+    expect(message.held.isHeld()).toBe(true);
+    await run.perform(() => message.ack().then(() => destroyed));
+    expect([run.childrenAt('/'), errors]).toEqual([['zookeeper'], []]);
+  });
+
+  it('may be called by the body of a loop', async () => {
+    const run = await connected();
+    const { queue } = newQueue(run.client);
+    await run.perform(() => queue.put('last'));
+    await run.perform(() => next(consumerOf(queue)).then(() => queue.destroy()));
+    expect(run.childrenAt('/')).toEqual(['zookeeper']);
+  });
+
   it('waits for a held message, and consumers wait without creating the paths again', async () => {
     const run = await connected();
     const { queue } = newQueue(run.client);

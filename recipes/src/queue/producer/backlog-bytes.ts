@@ -116,7 +116,9 @@ export class BacklogBytes {
       return undefined;
     }
     const path = this.#path;
-    const remedy = 'start more consumers, put the item later, or raise maxBacklogBytes';
+    const remedy = isFollowUp
+      ? 'raise maxBacklogBytes, and put new work through a queue object that has no loop, so that follow-ups keep their room'
+      : 'start more consumers, put the item later, or raise maxBacklogBytes';
     return new QueueFullError(`${path} would have more than ${this.#max} bytes of items: ${remedy}`, { path });
   }
 
