@@ -106,11 +106,14 @@ describe('good messages', () => {
     await run.runFor(60_000);
     const calls = [];
     await run.performElsewhere(() => {
-      newQueue(run.other).queue.onMessage((value) => void calls.push({ value, at: run.world.nowMs }));
+      newQueue(run.other).queue.onMessage((value) => {
+        calls.push({ value, at: run.world.nowMs });
+        if (value === 'bad 3') throw new Error('it still fails');
+      });
     });
-    await run.runFor(10_000);
+    await run.runFor(3_000);
     expect(calls.map(({ value }) => value)).toEqual(values);
-    expect(calls[1].at - calls[0].at).toBeLessThan(50);
+    expect(Math.max(...calls.slice(1).map(({ at }, before) => at - calls[before].at))).toBeLessThan(50);
   });
 
   it('overtake bad ones that share the first priority', async () => {
