@@ -269,7 +269,9 @@ async function runSweeps(life: Life, paths: 'persistent' | 'stored' | 'temporary
       const fails = actor.chance(0.1);
       if (fails || held?.signal.aborted) activity.giveUp();
       else activity.finish();
-      if (fails) throw new Error('the callback fails');
+      if (!fails) return;
+      jobs.requeued(value);
+      throw new Error('the callback fails');
     });
     while (!jobs.isDrained) await actor.pause([100, 200]);
     await queue.close();
