@@ -69,3 +69,31 @@ it.each(Object.entries(CALLS))('a resent %s spares a new item of the same name',
     }
   expect(outcomes).toEqual(new Set([true, false]));
 });
+
+it.each(Object.entries(CALLS))(
+  'a %s that is cut off twice claims no item that another took',
+  { tags: ['long'] },
+  async (_, calls) => {
+    let cutTwice = 0;
+    for (let first = 1; first < 14; first++)
+      for (let second = 1; second < 13; second++) {
+        const faults: MessageFault[] = [];
+        const run = await connected({ faults });
+        await run.performElsewhere(() => calls.put(run.other, 'old'));
+        const path = `/queue/${run.childrenAt('/queue')[0]}`;
+        faults.push({ message: run.wire.messages.request + first, direction: 'request', kind: 'cut before' });
+        run.wire.refuses = true;
+        const [removing] = await run.perform(() => [calls.remove(run.client, path, [])]);
+        await run.runFor(300);
+        if (run.client.connected || run.childrenAt('/queue-producers').length < 2 || run.textAt(path) === undefined)
+          break;
+        await run.performElsewhere(() => run.other.delete(path));
+        const message = run.wire.messages.reply + second;
+        faults.push({ message, direction: 'reply', kind: 'cut before' });
+        run.wire.refuses = false;
+        expect(await run.perform(() => removing)).toBe(false);
+        cutTwice += Number(run.wire.messages.reply > message);
+      }
+    expect(cutTwice).toBeGreaterThan(2);
+  },
+);
