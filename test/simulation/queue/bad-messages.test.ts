@@ -88,7 +88,7 @@ describe('good messages', () => {
     expect(done).toBe(10);
   });
 
-  it('cost a new consumer no write for each paused message before them', async () => {
+  it('cost a new consumer no write for each paused message before them', { tags: ['long'] }, async () => {
     const { run, queue } = await consuming({ kind: 'plain', values: named('bad', 200) });
     await run.runFor(40_000);
     await run.perform(() => queue.close());
@@ -181,7 +181,7 @@ describe.each([{}, { delivery: 'at-most-once' }] as const)('with %j', (options) 
     expect([waiting, Math.abs(oldestAt - putAt) < 100]).toEqual([3, true]);
   });
 
-  it('an outage of a minute costs six calls for each message, and loses none', async () => {
+  it('an outage of a minute costs six calls for each message, and loses none', { tags: ['long'] }, async () => {
     const fails = (_: string, ms: number) => ms < 60_000;
     const { run, calls, done } = await consuming({ kind: 'plain', values: numbers(100), fails, ...options });
     await run.runFor(60_000);
