@@ -47,7 +47,10 @@ export async function main(client: curator.CuratorFramework) {
   is<Observable<Value | undefined>>()(values$(limits));
   is<Observable<Value>>()(values$(limits, { default: { rate: 1, mode: 'fast' } }));
   is<Map<string, Value>>()(await Workers.all(client, { region: 'eu' }).get());
-  is<Observable<ReadonlyMap<string, Value>>>()(values$(model('/{id}', schema).all(client)));
+  interface Entries extends ReadonlyMap<string, Value> { readonly gap?: boolean }
+  const entries$ = values$(model('/{id}', schema).all(client));
+  is<Observable<Entries>>()(entries$);
+  entries$ satisfies Observable<ReadonlyMap<string, Value>>;
   is<curator.DistributedQueue<Value>>()(new curator.DistributedQueue(client, Single.path(), { serializer: Single }));
   is<curator.NodeCache<Value>>()(new curator.NodeCache(client, limits.path, { serializer: Limits }));
   const shared = new curator.SharedValue(client, limits.path, { rate: 1, mode: 'fast' }, { serializer: Limits });
