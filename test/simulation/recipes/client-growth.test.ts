@@ -12,8 +12,8 @@ vi.setConfig({ testTimeout: 300_000 });
 const countRequests = () => messagesOf<RequestMessage>('tracing:zookeeper:request:asyncEnd');
 
 /** Workers with a client each consume a backlog of instant jobs. */
-async function consume(workers: number, jobs: number, options: OnMessageOptions, seed = 1) {
-  const run = await connected({ seed });
+async function consume(workers: number, jobs: number, options: OnMessageOptions) {
+  const run = await connected();
   const { queue } = newQueue(run.client);
   await run.perform(() => Promise.all(numbers(jobs).map((value) => queue.put(value))));
   const clients = await moreClients(run, workers);
@@ -81,10 +81,8 @@ it('a worker acknowledges a job and locks the next in one transaction, and keeps
 it.each<OnMessageOptions>([{ delivery: 'at-least-once' }, { delivery: 'at-most-once' }, { prefetch: 8 }])(
   'ten times as many workers need at most a fifth more requests per job, %o',
   async (options) => {
-    // In some seeds, one of two workers does all jobs. That says nothing about the cost of competing.
-    const few: number[] = [];
-    for (const seed of [1, 2, 3]) few.push((await consume(2, 100, options, seed)).requests);
-    expect((await consume(20, 1000, options)).requests).toBeLessThan(1.2 * Math.max(...few));
+    const few = await consume(2, 100, options);
+    expect((await consume(20, 1000, options)).requests).toBeLessThan(1.2 * few.requests);
   },
 );
 
