@@ -270,7 +270,8 @@ async function runSweeps(life: Life, paths: 'persistent' | 'stored' | 'temporary
       if (fails || held?.signal.aborted) activity.giveUp();
       else activity.finish();
       if (!fails) return;
-      jobs.requeued(value);
+      // An interrupted call gets no pause.
+      if (!held?.signal.aborted) jobs.requeued(value);
       throw new Error('the callback fails');
     });
     while (!jobs.isDrained) await actor.pause([100, 200]);
