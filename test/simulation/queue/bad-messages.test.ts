@@ -116,6 +116,21 @@ describe('good messages', () => {
     expect(Math.max(...calls.slice(1).map(({ at }, before) => at - calls[before].at))).toBeLessThan(50);
   });
 
+  it('do not wait for a new consumer to retry all bad ones, although each fails quickly', async () => {
+    const { run, queue } = await consuming({ kind: 'plain', values: named('bad', 100) });
+    await run.runFor(5_000);
+    await run.perform(() => queue.close());
+    await run.performElsewhere(() => newQueue(run.other).queue.put('later'));
+    await run.runFor(60_000);
+    const fail = () => new Promise((_, reject) => run.other.clock.after(80, () => reject(new Error('bad'))));
+    const done = [];
+    await run.performElsewhere(() => {
+      newQueue(run.other).queue.onMessage((value) => (value.startsWith('bad') ? fail() : done.push(value)));
+    });
+    await run.runFor(3_000);
+    expect(done).toContain('later');
+  });
+
   it('overtake bad ones that share the first priority', async () => {
     const rankOf = (at: number) => Number(at >= 3);
     const { run, done } = await consuming({
