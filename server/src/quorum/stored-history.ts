@@ -1,4 +1,4 @@
-import { toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
+import { epochOf, toHex, ZERO_ZXID, type Zxid } from 'zookeeper-protocol-ts';
 import { toError } from 'zookeeper-protocol-ts/internal';
 import type { ServerMetrics } from '../admin/metrics.ts';
 import { bufferSizesFor } from '../config/buffer-sizes.ts';
@@ -7,13 +7,14 @@ import { Database } from '../database.ts';
 import { HOW_TO_REJOIN } from '../identity.ts';
 import { assert } from '../invariant.ts';
 import type { Clock, Disk, Done, Millis, RunLog } from '../ports.ts';
+import { planDropping } from '../storage/dropped-files.ts';
 import {
   asideNotice,
   type Folders,
   goesBackTo,
+  keepLastState,
   notReached,
   ReceivedSnapshot,
-  remove,
   setAside,
   truncateHistory,
 } from '../storage/history-change.ts';
@@ -24,7 +25,7 @@ import { type Recovered, refuseMixedFolders } from '../storage/recovery.ts';
 import { type Gzip, snapshotsIn } from '../storage/snapshot-format.ts';
 import type { Snapshots } from '../storage/snapshots.ts';
 import { Room } from '../storage/space/room.ts';
-import { inOrder, type Step } from '../storage/steps.ts';
+import { inOrder, planned, type Step } from '../storage/steps.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { TxnLog } from '../storage/txn-log.ts';
 import { toVitalDisk } from '../storage/vital-disk.ts';
@@ -223,10 +224,12 @@ export class StoredHistory {
 
   /** Drops all transactions after `after`, which must pass `goesBackTo`. Calls `done` after syncing and recovering. */
   truncate(after: Zxid, done: () => void): void {
-    this.#options.runLog.warn(
-      `the history is truncated to zxid ${toHex(after)}: the leader does not have what follows`,
-    );
-    this.#change((changed) => truncateHistory(this.#folders, after, changed), after, done);
+    const what = `the history is truncated to zxid ${toHex(after)}: the leader does not have what follows`;
+    const truncate =
+      (prefix: string): Step =>
+      (next) =>
+        truncateHistory(this.#folders, after, prefix, next);
+    this.#change((changed) => this.#drop(what, { hasTree: false }, truncate, changed), after, done);
   }
 
   /**
@@ -255,8 +258,27 @@ export class StoredHistory {
     done: () => void,
   ): void {
     this.#unfinished = undefined;
+    const last = this.log.lastAppended;
+    // A later epoch may have begun without this history's end, and a snapshot does not show that.
+    const isContinued = last === ZERO_ZXID || (epochOf(last) === epochOf(zxid) && last <= zxid);
+    const what = `the leader's snapshot may lack the end of the history up to zxid ${toHex(last)}`;
+    const replace =
+      (prefix: string): Step =>
+      (next) =>
+        snapshot.install(next, keepLastState(this.#folders, prefix));
+    const change: Step = (changed) => {
+      if (keepsFiles) snapshot.install(changed, setAside(zxid), true);
+      else if (isContinued) snapshot.install(changed);
+      else this.#drop(what, { hasTree: true }, replace, changed);
+    };
     if (keepsFiles) this.#options.runLog.warn(asideNotice(this.#folders, zxid));
-    this.#change((changed) => snapshot.install(changed, keepsFiles ? setAside(zxid) : remove), zxid, done);
+    this.#change(change, zxid, done);
+  }
+
+  #drop(what: string, kind: { hasTree: boolean }, change: (prefix: string) => Step, done: Done): void {
+    const { prefix, steps, notice } = planDropping([this.#folders.snapshotDisk, this.#folders.logDisk], kind);
+    this.#options.runLog.warn(`${what}; ${notice}`);
+    inOrder([...steps, (next) => planned(() => [change(prefix)], next)], done);
   }
 
   /** Syncs the log and abandons any snapshot that is being written. */

@@ -8,6 +8,7 @@ import { type RecoveryOutcome, recover } from './recovery.ts';
 import { contentsOf, createTxn, snapshotOf } from './snapshot.fixture.ts';
 import { snapshotContents } from './snapshot-contents.ts';
 import { logName, writeLogEntry, writeLogHeader } from './txn-log-format.ts';
+import { readTxnLog } from './txn-log-reader.ts';
 
 type File = readonly [name: string, bytes: Uint8Array];
 
@@ -92,7 +93,7 @@ class Folder {
 
 const foldersOf = ({ disk }: Folder) => ({ logDisk: disk, snapshotDisk: disk });
 const cut = (folder: Folder, after: number): Error | null =>
-  folder.run((done) => truncateHistory(foldersOf(folder), toZxid(BigInt(after)), done));
+  folder.run((done) => truncateHistory(foldersOf(folder), toZxid(BigInt(after)), 'dropped-1-', done));
 
 /** Lets one operation more succeed each time. @returns the histories that the next process found, by their length */
 function interrupted(files: readonly File[], change: (folder: Folder) => Error | null): number[] {
@@ -114,15 +115,20 @@ describe('a history that is cut', () => {
   it('ends where it is told, in the middle of a log', () => {
     const folder = new Folder([snapshotAt(2), logOf(1, 9)]);
     expect(cut(folder, 5)).toBeNull();
-    expect(folder.disk.list()).toEqual(['log.1', 'snapshot.2']);
+    expect(folder.disk.list()).toEqual(['dropped-1-log.6', 'log.1', 'snapshot.2']);
     expect(contentsOf(folder.recovered())).toEqual(contentsOf(databaseAt(5)));
+    const dropped = readTxnLog(folder.disk.open('dropped-1-log.6'), 'log.6');
+    expect([...dropped].map(({ zxid }) => zxid)).toEqual([6n, 7n, 8n, 9n]);
   });
 
   it('loses later logs, and snapshots that have what was dropped', () => {
     const files = [snapshotAt(2), snapshotAt(5), snapshotAt(6), logOf(1, 3), logOf(4, 6), logOf(7, 9)];
     const folder = new Folder(files);
     expect(cut(folder, 5)).toBeNull();
-    expect(folder.disk.list()).toEqual(['log.1', 'log.4', 'snapshot.2', 'snapshot.5']);
+    expect(folder.disk.list()).toEqual([
+      ...['dropped-1-log.6', 'dropped-1-log.7'],
+      ...['log.1', 'log.4', 'snapshot.2', 'snapshot.5'],
+    ]);
     expect(folder.recovered().lastZxid).toBe(5n);
   });
 
@@ -130,14 +136,16 @@ describe('a history that is cut', () => {
     const folder = new Folder([logOf(1, 3), logOf(4, 6), logOf(7, 9)]);
     expect(cut(folder, 2)).toBeNull();
     const said = folder.operations.filter(({ kind }) => kind !== 'open').map(({ kind, name }) => `${kind} ${name}`);
-    expect(said.slice(said.indexOf('remove log.7'))).toEqual([
-      ...['remove log.7', 'syncDirectory memory', 'remove log.4', 'syncDirectory memory'],
+    expect(said.slice(said.indexOf('rename log.7'))).toEqual([
+      ...['rename log.7', 'syncDirectory memory', 'rename log.4', 'syncDirectory memory'],
+      ...['truncate', 'write', 'sync', 'rename'].map((kind) => `${kind} dropped-1-log.3.tmp`),
+      'syncDirectory memory',
       ...['truncate log.1', 'sync log.1', 'syncDirectory memory'],
     ]);
   });
 
   it.each([
-    ['where a log ends', 3, ['log.1']],
+    ['where a log ends', 3, ['dropped-1-log.4', 'log.1']],
     ['where it ends anyway', 6, ['log.1', 'log.4']],
     ['behind its end', 8, ['log.1', 'log.4']],
   ])('keeps whole logs when it is cut %s', (_, after, left) => {
@@ -150,20 +158,20 @@ describe('a history that is cut', () => {
   it('is gone altogether when it is cut at its beginning', () => {
     const folder = new Folder([logOf(1, 3)]);
     expect(cut(folder, 0)).toBeNull();
-    expect(folder.disk.list()).toEqual([]);
+    expect(folder.disk.list()).toEqual(['dropped-1-log.1']);
   });
 
   it('goes on from its snapshot when the log begins behind it', () => {
     const folder = new Folder([snapshotAt(3), logOf(4, 6)]);
     expect(cut(folder, 3)).toBeNull();
-    expect(folder.disk.list()).toEqual(['snapshot.3']);
+    expect(folder.disk.list()).toEqual(['dropped-1-log.4', 'snapshot.3']);
   });
 
   it('has no mark any more of how far it was durable', () => {
     const folder = new Folder([['txnlog-synced', new Uint8Array(1024)], logOf(1, 3)]);
     expect(cut(folder, 2)).toBeNull();
     expect(folder.operations[0]).toEqual({ kind: 'remove', name: 'txnlog-synced' });
-    expect(folder.disk.list()).toEqual(['log.1']);
+    expect(folder.disk.list()).toEqual(['dropped-1-log.3', 'log.1']);
   });
 
   it('is durable when it is done: the file that was cut, and the folder', () => {

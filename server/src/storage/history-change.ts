@@ -13,10 +13,10 @@ import {
   snapshotsIn,
   unfinishedSnapshotName,
 } from './snapshot-format.ts';
-import { inOrder, onFile, planned, type Step } from './steps.ts';
+import { inOrder, onFile, planned, replaceFile, type Step } from './steps.ts';
 import { StorageError } from './storage-error.ts';
 import { SYNCED_MARK_NAME } from './synced-mark.ts';
-import { logName } from './txn-log-format.ts';
+import { LOG_HEADER_BYTES, logName, writeLogEntry, writeLogHeader } from './txn-log-format.ts';
 import { readTxnLog } from './txn-log-reader.ts';
 
 /**
@@ -60,8 +60,11 @@ function hasTransaction(disk: Disk, log: string, wanted: Zxid): boolean {
   }
 }
 
-/** Drops all transactions after `after`. Check {@link goesBackTo} first. @param done called when that is durable */
-export function truncateHistory({ logDisk, snapshotDisk }: Folders, after: Zxid, done: Done): void {
+/**
+ * Moves all transactions after `after` into logs whose names begin with `prefix`. Check {@link goesBackTo} first.
+ * @param done called when that is durable
+ */
+export function truncateHistory({ logDisk, snapshotDisk }: Folders, after: Zxid, prefix: string, done: Done): void {
   const logs = logsInOrder(logDisk.list());
   const [first, ...later] = logsFrom(logs, after);
   const snapshots = snapshotsIn(snapshotDisk.list()).filter(({ zxid }) => zxid > after);
@@ -69,9 +72,9 @@ export function truncateHistory({ logDisk, snapshotDisk }: Folders, after: Zxid,
     ...forgetMark(logDisk),
     ...snapshots.map(({ name }) => remove(snapshotDisk, name)),
     (next) => snapshotDisk.syncDirectory(next),
-    ...removeFromTheEnd(logDisk, later),
+    ...removeFromTheEnd(logDisk, later, keepAs(prefix)),
   ];
-  if (first !== undefined) steps.push((next) => cutLog(logDisk, first, after, next));
+  if (first !== undefined) steps.push((next) => planned(() => cutLog(logDisk, first, after, prefix), next));
   steps.push((next) => logDisk.syncDirectory(next));
   inOrder(steps, done);
 }
@@ -81,12 +84,22 @@ export type Discard = (disk: Disk, name: string) => Step;
 
 export const remove: Discard = (disk, name) => (next) => disk.remove(name, next);
 
-/** Keeps the files under names that no server reads. @param zxid of the snapshot that replaces them */
-export const setAside =
-  (zxid: Zxid): Discard =>
+/** Keeps the files under names that no server reads. */
+const keepAs =
+  (prefix: string): Discard =>
   (disk, name) =>
   (next) =>
-    disk.rename(name, `${asidePrefix(zxid)}${name}`, next);
+    disk.rename(name, `${prefix}${name}`, next);
+
+/** @param zxid of the snapshot that replaces the files */
+export const setAside = (zxid: Zxid): Discard => keepAs(asidePrefix(zxid));
+
+/** Keeps only the files that show the last state: the newest snapshot, and the logs after it. */
+export function keepLastState({ logDisk, snapshotDisk }: Folders, prefix: string): Discard {
+  const [newest] = snapshotsIn(snapshotDisk.list());
+  const kept = [newest?.name, ...logsFrom(logsInOrder(logDisk.list()), newest?.zxid ?? ZERO_ZXID)];
+  return (disk, name) => (kept.includes(name) ? keepAs(prefix) : remove)(disk, name);
+}
 
 const asidePrefix = (zxid: Zxid): string => `aside-${zxid.toString(16)}-`;
 
@@ -109,35 +122,28 @@ const removeFromTheEnd = (disk: Disk, logs: readonly string[], discard = remove)
 
 const FIRST_ZXID = toZxid(1n);
 
-function cutLog(disk: Disk, name: string, after: Zxid, done: Done): void {
-  let end: number;
-  try {
-    end = endOf(disk, name, after);
-  } catch (error) {
-    return done(toError(error));
-  }
-  const step: Step =
-    end === 0
-      ? (next) => disk.remove(name, next)
-      : onFile(disk, name, (file, next) =>
-          inOrder([(then) => file.truncate(end, then), (then) => file.sync(then)], next),
-        );
-  step(done);
-}
-
-/** Where the transactions up to `after` end in a log; 0 if it has none. */
-function endOf(disk: Disk, name: string, after: Zxid): number {
+/** @throws StorageError when the log can't be read */
+function cutLog(disk: Disk, name: string, after: Zxid, prefix: string): Step[] {
+  const dropped = new JuteWriter();
+  writeLogHeader(dropped);
+  let first: { readonly zxid: Zxid; readonly offset: number } | undefined;
   const file = disk.open(name);
   try {
-    let kept = false;
-    for (const { zxid, offset } of readTxnLog(file, name)) {
-      if (zxid > after) return kept ? offset : 0;
-      kept = true;
+    for (const { zxid, offset, bytes } of readTxnLog(file, name)) {
+      if (zxid <= after) continue;
+      first ??= { zxid, offset };
+      if (first.offset === LOG_HEADER_BYTES) return [keepAs(prefix)(disk, name)];
+      writeLogEntry(dropped, bytes);
     }
-    return kept ? file.size : 0;
   } finally {
     file.close();
   }
+  if (first === undefined) return [];
+  const { zxid, offset } = first;
+  return [
+    (next) => replaceFile(disk, `${prefix}${logName(zxid)}`, dropped.take(), next),
+    onFile(disk, name, (log, next) => inOrder([(then) => log.truncate(offset, then), (then) => log.sync(then)], next)),
+  ];
 }
 
 /** Removes the synced mark, which is meaningless for a discarded history. */
@@ -163,6 +169,7 @@ export class ReceivedSnapshot {
   /** Set when all has arrived. */
   #done: Done | undefined;
   #discardFormer = remove;
+  #discardsNamesake = false;
 
   /**
    * @param onWritten called when {@link queuedBytes} has decreased
@@ -232,8 +239,10 @@ export class ReceivedSnapshot {
   /**
    * Makes the complete snapshot the folder's history.
    * @param done called when the snapshot is durable and the old history is removed
+   * @param discardsNamesake whether a snapshot with the same zxid may hold another tree
    */
-  install(done: Done, discard = remove): void {
+  install(done: Done, discard = remove, discardsNamesake = false): void {
+    this.#discardsNamesake = discardsNamesake;
     this.#discardFormer = discard;
     this.#done = done;
     this.#writeNext();
@@ -312,7 +321,7 @@ export class ReceivedSnapshot {
         (next) => this.#opened().sync(next),
         ...forgetMark(logDisk),
         // Otherwise the rename replaces that file, in one step.
-        ...(discard !== remove && names.includes(name) ? [discard(snapshotDisk, name)] : []),
+        ...(this.#discardsNamesake && names.includes(name) ? [discard(snapshotDisk, name)] : []),
         (next) => {
           this.#file?.close();
           snapshotDisk.rename(unfinishedSnapshotName(this.#zxid), name, next);
