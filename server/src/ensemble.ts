@@ -90,6 +90,10 @@ export class Ensemble {
     return this.#members.values();
   }
 
+  hasOthersThan(server: number): boolean {
+    return [...this.members].some(({ id }) => id !== server);
+  }
+
   member(id: ServerId): Member | undefined {
     return this.#members.get(id);
   }

@@ -30,6 +30,8 @@ export interface Introduction {
   readonly run: string;
   readonly standing: Standing;
   readonly ensemble: EnsembleId | undefined;
+  /** It has served beside other members, so one that is empty now may have confirmed writes which it lacks. */
+  readonly isShared: boolean;
   /** It has given up its tree. */
   readonly needsSnapshot: boolean;
   /** Only between leader and learner. Who sends none gets no verdict. */
@@ -107,9 +109,16 @@ export function parseId(text = ''): EnsembleId | undefined {
   return { value, state, epoch: toEpoch(Number(epoch)), replaces: replaced };
 }
 
-export const formatIntroduction = ({ server, run, standing, ensemble, needsSnapshot, tree }: Introduction): string =>
-  `server=${server} run=${run} standing=${standing} ensemble=${formatId(ensemble)} needsSnapshot=${needsSnapshot}` +
-  (tree === undefined ? '' : ` tree=${[tree.name, tree.disputes, tree.last?.zxid, tree.last?.fingerprint]}`);
+/** For a member that does not say. A confirmed id may be that of one voter, but to wait for it loses nothing. */
+export const seemsShared = (id: EnsembleId | undefined): boolean => id?.state === 'confirmed';
+
+export function formatIntroduction(introduction: Introduction): string {
+  const { server, run, standing, ensemble, isShared, needsSnapshot, tree } = introduction;
+  return (
+    `server=${server} run=${run} standing=${standing} ensemble=${formatId(ensemble)} shared=${isShared} needsSnapshot=${needsSnapshot}` +
+    (tree === undefined ? '' : ` tree=${[tree.name, tree.disputes, tree.last?.zxid, tree.last?.fingerprint]}`)
+  );
+}
 
 function parseClaim(text = ''): TreeClaim | undefined {
   const [, name, disputes, zxid, fingerprint] =
@@ -129,11 +138,13 @@ export function parseIntroduction(text: string): Introduction | undefined {
   const standing = STANDINGS.find((each) => each === fields.get('standing'));
   if (standing === undefined || !/^-?\d{1,16}$/.test(server) || !isName(run)) return undefined;
   const needsSnapshot = fields.get('needsSnapshot') === 'true';
+  const ensemble = parseId(fields.get('ensemble'));
   return {
     server: toServerId(Number(server)),
     run,
     standing,
-    ensemble: parseId(fields.get('ensemble')),
+    ensemble,
+    isShared: fields.has('shared') ? fields.get('shared') === 'true' : seemsShared(ensemble),
     needsSnapshot,
     tree: parseClaim(fields.get('tree')),
   };

@@ -57,6 +57,7 @@ export class QuorumPeer {
   /** When a leader next notifies its absent members. */
   #inviteAt: Millis = 0;
   #isAdmitted: boolean;
+  #isHistoryShared = false;
   #needsSnapshot: boolean;
 
   constructor({
@@ -102,9 +103,10 @@ export class QuorumPeer {
     return establishedRoleOf(this.#status);
   }
 
-  /** Whether this server may have lost its data, and has not copied a leader's yet. */
+  /** Whether this server may have lost its data, and has not copied all of a leader's yet. */
   get abstains(): boolean {
-    return this.#abstainsWhileEmpty && this.#history.lastLogged === 0n && this.epochs.current === 0;
+    if (this.epochs.current > 0) return false;
+    return this.#isHistoryShared || (this.#abstainsWhileEmpty && this.#history.lastLogged === 0n);
   }
 
   /** Whether this server is between two leaders, and expects to serve again in a moment. */
@@ -244,6 +246,11 @@ export class QuorumPeer {
         return input.isAdmitted
           ? this.#settle(now)
           : this.#withdraw('it must first find out who is at the listed addresses', now);
+      case 'historyShared': {
+        const hasAbstained = this.abstains;
+        this.#isHistoryShared = true;
+        return hasAbstained === this.abstains ? [] : this.#withdraw('it may have lost its data', now);
+      }
       case 'listSeen': {
         const isNewer =
           !('vote' in this.#status) && this.membership.onNotified(input.from, input.configuration) === 'newer';

@@ -109,7 +109,9 @@ export function installBackup({ tree }: Backup, options: RestoreOptions, done: D
   const id: EnsembleId = { value: successorName(identity.newest.id, random), state: 'recovered', epoch, replaces };
   // A standalone server that was a member may become one again.
   const [accepted] = readableEpochs(snapshotDisk);
-  const ofMember = (...steps: Step[]): Step[] => (members === undefined && accepted === undefined ? [] : steps);
+  const isMember = members !== undefined || accepted !== undefined || identity.newest.isShared;
+  const ofMember = (...steps: Step[]): Step[] => (isMember ? steps : []);
+  const fresh = { id, rivals: new Map(), differs: false, isShared: false, successor: undefined };
   const save = (file: EpochFile, value: Epoch): Step[] =>
     ofMember((next) => saveEpoch(snapshotDisk, file, value, next));
   // With the old data and the new epoch, this member could follow none of its leaders.
@@ -125,7 +127,7 @@ export function installBackup({ tree }: Backup, options: RestoreOptions, done: D
     [
       ...save('acceptedEpoch', epoch),
       write,
-      ...ofMember((next) => identity.change({ id, rivals: new Map(), differs: false, isShared: false }, next)),
+      ...ofMember((next) => identity.change(fresh, next)),
       ...save('currentEpoch', epoch),
       (next) => (note === undefined ? next(null) : note.drop(next)),
       ...removeHistory(options, former === 'replace' ? remove : setAside(zxid)),

@@ -9,7 +9,7 @@ export interface Vote {
   readonly peerEpoch: Epoch;
 }
 
-/** The zxid in the vote of a member that may have lost its data (`db.autocreate=false`). Such a vote doesn't count. */
+/** The zxid in the vote of a member that may have lost its data. Such a vote doesn't count. */
 export const NO_HISTORY = toZxid(-1n);
 
 const LONG_MIN = -(2 ** 63);

@@ -19,6 +19,8 @@ export type Input =
   | { readonly kind: 'unreachable'; readonly server: ServerId }
   /** Whether this server may take part in elections. A role that is established goes on. */
   | { readonly kind: 'admission'; readonly isAdmitted: boolean }
+  /** A member has a history that it shares with others. If this server has none, it may have lost it. */
+  | { readonly kind: 'historyShared' }
   /** A member of this ensemble has this committed list. */
   | { readonly kind: 'listSeen'; readonly from: ServerId; readonly configuration: string }
   /** This server's tree differs, which ends its role. One that needs a snapshot is no candidate until it has it. */

@@ -3,8 +3,10 @@
  * and in the end all servers have the same tree.
  */
 // @module-tag long
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { execFile } from 'node:child_process';
+import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { connectThrough, treeOf, Writers } from '../../support/ensemble/ensemble-checks.fixture.ts';
 import { type EnsembleMember, EnsembleOfProcesses, ours } from '../../support/ensemble/ensemble-processes.fixture.ts';
@@ -43,6 +45,13 @@ async function rollingRestart(ensemble: EnsembleOfProcesses, members: readonly E
     await ensemble.restart(member);
     await ensemble.untilServing([member]);
   }
+}
+
+const zooCfgOf = ({ folder }: EnsembleMember): string => join(folder, 'zoo.cfg');
+
+function zkserver(...words: string[]) {
+  const [node, command] = ours('');
+  return promisify(execFile)(node, [command, ...words]);
 }
 
 async function expectSame(members: readonly EnsembleMember[], paths: readonly string[]): Promise<void> {
@@ -159,6 +168,8 @@ describe('the procedures of docs/operate/ensemble.md', () => {
     for (const member of [second, third, alone]) await member.stop();
     for (const member of [second, third]) await rm(join(member.folder, 'data', 'version-2'), { recursive: true });
     await list(alone, []);
+    await expect(zkserver('start-foreground', zooCfgOf(alone))).rejects.toThrow('zkserver recover');
+    await zkserver('recover', zooCfgOf(alone));
     await ensemble.restart(alone);
     await ensemble.untilServing([alone]);
     await using later = await connectThrough(alone.connectString);
@@ -171,5 +182,55 @@ describe('the procedures of docs/operate/ensemble.md', () => {
     await ensemble.restart(third);
     await ensemble.untilServing();
     await expectSame(ensemble.members, ['/kept', '/meanwhile']);
+  });
+
+  it("serve a copy of a member's data alone", async () => {
+    await using ensemble = await EnsembleOfProcesses.prepare({ runners: [ours, ours, ours, ours] });
+    const [three, copy] = [ensemble.members.slice(0, 3), ensemble.member(4)];
+    for (const member of three) await list(member, linesOf(three));
+    for (const member of three) await ensemble.restart(member);
+    await ensemble.untilServing(three);
+    await using client = await connectThrough(three[0].connectString);
+    await client.create('/kept');
+    await client.close();
+    await three[0].stop();
+
+    const data = join(copy.folder, 'data');
+    await rm(data, { recursive: true });
+    await cp(join(three[0].folder, 'data', 'version-2'), join(data, 'version-2'), { recursive: true });
+    await list(copy, []);
+    await expect(zkserver('start-foreground', zooCfgOf(copy))).rejects.toThrow('zkserver recover');
+    await zkserver('recover', `file:${data}`);
+    await ensemble.restart(copy);
+    await ensemble.untilServing([copy]);
+    await expectSame([copy], ['/kept']);
+  });
+
+  it('bring back old members that have the right data, after a recovery has replaced them', async () => {
+    await using ensemble = await EnsembleOfProcesses.prepare({ runners: [ours, ours, ours] });
+    const [first, second, third] = ensemble.members;
+    await ensemble.startAll();
+    await ensemble.untilServing();
+    await using writers = await Writers.start(ensemble.connectString, '/written', { pauseMs: 10 });
+    await writers.go(SOME);
+    const written = await writers.stop();
+    await expectSame(ensemble.members, written);
+    await ensemble.stopAll();
+    await list(first, [...linesOf([first]), 'standaloneEnabled=false']);
+    await zkserver('recover', zooCfgOf(first));
+    await ensemble.restart(first);
+    await ensemble.untilServing([first]);
+    for (const member of [second, third]) await ensemble.restart(member);
+    for (const member of [second, third]) await expect.poll(() => member.output()).toContain('a recovery has replaced');
+
+    await ensemble.stopAll();
+    await zkserver('recover', zooCfgOf(second));
+    for (const member of [first, third]) await rm(join(member.folder, 'data', 'version-2'), { recursive: true });
+    await list(first, ensemble.memberLines);
+    for (const member of [second, third]) await ensemble.restart(member);
+    await ensemble.untilServing([second, third]);
+    await ensemble.restart(first);
+    await ensemble.untilServing();
+    await expectSame(ensemble.members, written);
   });
 });

@@ -17,7 +17,6 @@ import {
   hasUnbegunEpoch,
   needsRestart,
   waitsForLaggard,
-  waitsForOnlyVoter,
 } from '../../support/simulator/checkers/membership.ts';
 import { HistoryModel } from '../../support/simulator/checkers/model.ts';
 import { type ObservedServer, SimulatedEnsemble } from '../../support/simulator/ensemble.ts';
@@ -263,7 +262,6 @@ class EnsembleLife {
       this.#activations.push({ name, atMs: nowMs, change: changeOf(member) });
     const changeAtRollCall = (rival: string): bigint =>
       this.#activations.findLast((each) => each.name === rival && each.atMs <= nowMs - 1000)?.change ?? 0n;
-    if (waitsForOnlyVoter(ensemble.running, { name, line }, this.#history.wasBegun)) return true;
     if (hasUnbegunEpoch(ensemble.running, { name, line }, this.#history.wasBegun)) return true;
     if (!needsRestart(ensemble.running, name, line))
       return waitsForLaggard(ensemble.running, { name, line }, changeAtRollCall);

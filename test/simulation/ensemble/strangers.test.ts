@@ -5,7 +5,16 @@ import { monitorValues } from '../../../server/src/admin/monitor.ts';
 import { whyNotReady } from '../../../server/src/admin/readiness.ts';
 import { installBackup, type RestoreOptions } from '../../../server/src/admin/restore.ts';
 import { likeApache, likeApacheInAllRoles } from './versions.fixture.ts';
-import { AS_IN_THE_CHART, EMPTY, INITIALIZED, Installation, treeOf, withoutId } from './volumes.fixture.ts';
+import {
+  AS_IN_THE_CHART,
+  EMPTY,
+  INITIALIZED,
+  Installation,
+  treeOf,
+  type Volume,
+  withoutId,
+  withoutLists,
+} from './volumes.fixture.ts';
 
 const ALL = ['s1', 's2', 's3'];
 const idOf = (site: Installation, name: string) =>
@@ -57,7 +66,7 @@ describe('an ensemble', () => {
     for (const name of ['s1', 's3', 's2']) site.start(name, EMPTY, name === 's3' ? {} : { program: likeApache });
     await site.untilServing(ALL);
     await site.ticks(4);
-    expect([site.leaders, idOf(site, 's3')]).toEqual([['s3'], undefined]);
+    expect([site.leaders, idOf(site, 's3')]).toEqual([['s3'], '']);
   });
 });
 
@@ -201,29 +210,103 @@ describe('a member with another tree', () => {
   });
 });
 
-describe("a member's folder that is served alone", () => {
-  it('gets a new id at its first write, and keeps that one', async () => {
-    const site = await new Installation().install();
-    const ids = [];
-    for (const writes of [false, true, true]) {
-      site.start('s1', undefined, { alone: 'standalone' });
-      await site.ticks(2);
-      if (writes) await site.write('s1');
-      ids.push(idOf(site, 's1'));
-    }
-    expect(ids).toEqual([idOf(site, 's2'), expect.not.stringContaining(idOf(site, 's2')), ids[1]]);
+describe('an empty member', () => {
+  /** s3 lacks a confirmed write, and s2 has lost its disk. All are down. */
+  async function afterLostDisk(options: { voters?: number; settings?: string[] } = {}) {
+    const site = await new Installation(options).install();
+    const lagging = site.listed.slice(Math.floor(site.listed.length / 2) + 1);
+    for (const name of lagging) site.stop(name);
+    await site.ticks(8);
+    await site.write('s1');
+    for (const name of site.listed) site.stop(name);
+    return { site, lagging };
+  }
+
+  it.each([
+    [3, 'nothing', EMPTY],
+    [5, 'nothing', EMPTY],
+    [3, 'the marker of a new ensemble', INITIALIZED],
+    [3, 'an epoch that it has only accepted', new Map([['acceptedEpoch', Buffer.from('1')]])],
+  ])('of %i, with %s, elects no member that lags, also after a restart', async (voters, _, volume) => {
+    const { site, lagging } = await afterLostDisk({ voters });
+    site.start('s2', volume);
+    for (const name of lagging) site.start(name);
+    await site.ticks(10);
+    site.start('s2');
+    await site.ticks(10);
+    expect([site.serving, site.whyOut('s2')]).toEqual([[], expect.stringContaining('zkserver recover')]);
+    expect(site.log).toContainEqual(expect.stringMatching(/^s2: this server stays out: it has no data.*recover/));
+    site.start('s1');
+    await site.untilServing(['s1', 's2', ...lagging]);
+    expect([pathsOf(site, 's2'), site.written.length]).toEqual([site.written, 1]);
   });
 
-  it('gets one as an ensemble of one, also if 0.2.0 has written the file', async () => {
+  it('does not vote with the first part of a history', async () => {
+    const { site } = await afterLostDisk();
+    const part = [...site.volume('s3')].filter(([name]) => !['ensemble-id', 'currentEpoch'].includes(name));
+    site.start('s2', new Map(part));
+    site.start('s3');
+    await site.ticks(20);
+    expect(site.serving).toEqual([]);
+  });
+
+  it('votes for the other one of two, which has every write', async () => {
+    const { site } = await afterLostDisk({ voters: 2 });
+    site.start('s2', EMPTY);
+    site.start('s1');
+    await site.untilServing(site.listed);
+    expect(pathsOf(site, 's2')).toEqual(site.written);
+  });
+
+  it.each(['standalone', 'as an ensemble of one'] as const)('votes for a server that has run %s', async (alone) => {
+    const site = new Installation();
+    site.start('s1', EMPTY, { alone });
+    await site.ticks(2);
+    await site.write('s1');
+    for (const name of ['s1', 's2']) site.start(name);
+    await site.untilServing(['s1', 's2']);
+    expect([pathsOf(site, 's2'), site.written.length]).toEqual([site.written, 1]);
+  });
+
+  it('joins members that serve without a warning', async () => {
     const site = await new Installation().install();
-    const file = Buffer.from(`id=${idOf(site, 's1')}\nrivals=\ndiffers=false\n`);
-    const ids = [];
-    for (const volume of [new Map([...site.volume('s1'), ['ensemble-id', file]]), undefined]) {
-      site.start('s1', volume, { alone: 'as an ensemble of one' });
-      await site.ticks(2);
-      ids.push(idOf(site, 's1'));
-    }
-    expect(ids).toEqual([expect.not.stringContaining(idOf(site, 's2')), ids[0]]);
+    const name = followerOf(site);
+    await undisturbed(site, without(name), () => site.start(name, EMPTY));
+    expect([site.serving.length, site.log.filter((line) => line.includes('stays out'))]).toEqual([3, []]);
+  });
+});
+
+describe("a member's folder without the other members", () => {
+  /** As an ensemble of one leaves it. */
+  const withOwnId = (volume: Volume): Volume =>
+    new Map([...volume, ['ensemble-id', Buffer.from(`id=${'a'.repeat(16)},confirmed,1\nshared=false\n`)]]);
+
+  it.each([
+    ['standalone', []],
+    ['as an ensemble of one', []],
+    ['standalone', ['reconfigEnabled=true']],
+    ['as an ensemble of one', ['reconfigEnabled=true']],
+  ] as const)('is not served %s, with %j, and follows when its lines are back', async (alone, settings) => {
+    const site = await new Installation({ settings }).install();
+    await site.write('s1');
+    site.stop('s1');
+    const volume = withoutLists(site.volume('s1'));
+    site.start('s1', volume, { alone });
+    await site.ticks(4);
+    expect(site.log).toContainEqual(expect.stringMatching(/^s1: .*no other member is listed.*zkserver recover/));
+    expect(site.volume('s1')).toEqual(volume);
+    site.start('s1');
+    await site.untilServing(ALL);
+  });
+
+  it('is served after a recovery', async () => {
+    const site = await new Installation().install();
+    await site.write('s1');
+    for (const name of ['s2', 's3']) site.stop(name);
+    await site.recover('s1', ['s1']);
+    site.start('s1', undefined, { alone: 'standalone' });
+    await site.untilServing(['s1']);
+    expect(pathsOf(site, 's1')).toEqual(site.written);
   });
 
   it('is marked as shared as soon as its ensemble of one grows', async () => {
@@ -238,13 +321,13 @@ describe("a member's folder that is served alone", () => {
   });
 
   it.each(['serve', 'start'])(
-    'is not elected by a member without an id, if it returns while the others %s',
+    'that has run alone is not elected by a member without an id, if it returns while the others %s',
     { tags: ['long'] },
     async (when) => {
       const site = await new Installation().install();
       const apache = { program: likeApacheInAllRoles };
       site.start('s3', undefined, apache);
-      site.start('s1', undefined, { alone: 'as an ensemble of one' });
+      site.start('s1', withOwnId(site.volume('s1')), { alone: 'as an ensemble of one' });
       await site.untilServing(ALL);
       await site.write('s2');
       for (let epoch = 0; epoch < 3; epoch++) {
@@ -270,10 +353,10 @@ describe("a member's folder that is served alone", () => {
     },
   );
 
-  it('keeps no quorum out while it serves at a listed address', async () => {
+  it('that runs alone keeps no quorum out while it serves at a listed address', async () => {
     const site = await new Installation().install();
     for (const name of ALL) site.stop(name);
-    site.start('s3', undefined, { alone: 'as an ensemble of one' });
+    site.start('s3', withOwnId(site.volume('s3')), { alone: 'as an ensemble of one' });
     await site.untilServing(['s3']);
     site.start('s1');
     await site.ticks(4);
@@ -323,7 +406,7 @@ describe('a second server with the number of a member', () => {
     expect(site.log).toContainEqual(expect.stringMatching(/^copy: this server stops: another server answers/));
   });
 
-  it('keeps its place beside an empty original, which could not replace it in the quorum', async () => {
+  it('gives way to an empty original, which then waits for the others', async () => {
     const site = await new Installation({ settings: AS_IN_THE_CHART }).install();
     site.stop('s3');
     site.start('copy', site.volume('s3'), { myid: 3 });
@@ -332,7 +415,9 @@ describe('a second server with the number of a member', () => {
     await site.ticks(12);
     site.start('s3', EMPTY);
     await site.ticks(12);
-    expect(site.serving.toSorted()).toEqual(['copy', 's2']);
+    expect(site.serving).toEqual([]);
+    site.start('s1');
+    await site.untilServing(ALL);
   });
 
   it('does not displace the one that follows', async () => {
@@ -389,7 +474,7 @@ describe('a recovered member', () => {
   });
 
   it.each(['its own', 'an empty'])(
-    'keeps out the quorum that was taken for lost, while it serves: in %s folder',
+    'keeps out the quorum that was taken for lost, also while it is down, until that recovers: in %s folder',
     async (folder) => {
       const site = await new Installation().install();
       for (const name of ['s2', 's3']) site.stop(name);
@@ -401,6 +486,18 @@ describe('a recovered member', () => {
       await site.untilServing(['s1', 'x2']);
       await undisturbed(site, ['s1', 'x2'], () => ['s2', 's3'].map((name) => site.start(name)));
       expect(site.serving).toEqual(['s1', 'x2']);
+
+      for (const name of ['s1', 'x2']) site.stop(name);
+      await site.ticks(12);
+      for (const name of ['s2', 's3']) site.start(name);
+      await site.ticks(12);
+      expect([site.serving, site.whyOut('s2')]).toEqual([[], expect.stringContaining('a recovery has replaced')]);
+
+      site.stop('s3');
+      await recover(site, 's2', { former: 'setAside', epoch: 200 });
+      site.start('s2');
+      site.start('s3', EMPTY);
+      await site.untilServing(['s2', 's3']);
     },
   );
 
@@ -416,7 +513,7 @@ describe('a recovered member', () => {
   });
 });
 
-it('a member stays out beside a rolled-back single voter, although that one restarts', async () => {
+it('a member and an empty one begin no second ensemble beside a rolled-back single voter that restarts', async () => {
   const site = new Installation();
   site.listed = ['s1'];
   await site.install();
@@ -439,6 +536,55 @@ it('a member stays out beside a rolled-back single voter, although that one rest
   site.start('s3', EMPTY);
   await site.ticks(20);
   expect(site.leaders).toEqual(['s1']);
-  expect(site.whyOut('s2')).toContain('another ensemble runs at s1:3888');
-  expect(site.whyOut('s2')).not.toContain('If a reconfig');
+  expect([site.serving, site.whyOut('s3')]).toEqual([['s1'], expect.stringContaining('it has no data')]);
+});
+
+describe('a member beside a quorum that was rolled back', () => {
+  const keptBy = (site: Installation, name: string) =>
+    [...site.volume(name)].filter(([file]) => file.startsWith('dropped-'));
+
+  /** Only s3 has the last write, and the others serve without it. */
+  async function rollBack(site: Installation) {
+    const old = ['s1', 's2'].map((name) => site.volume(name));
+    await site.write('s3');
+    const lost = site.written.pop();
+    for (const name of ALL) site.stop(name);
+    for (const [at, name] of ['s1', 's2'].entries()) site.start(name, old[at]);
+    await site.untilServing(['s1', 's2']);
+    return lost;
+  }
+
+  it.each([
+    ['its log is cut', 0, /truncated/],
+    ['a snapshot replaces its files', 1, /snapshot may lack/],
+  ])('keeps the last copy of a write if %s', async (_, laterWrites, line) => {
+    const site = await new Installation().install();
+    await site.write('s1');
+    const lost = await rollBack(site);
+    if (laterWrites > 0) await site.write('s1', laterWrites);
+    site.start('s3');
+    await site.untilServing(ALL);
+    expect([pathsOf(site, 's3'), site.log]).toEqual([
+      site.written,
+      expect.arrayContaining([expect.stringMatching(line)]),
+    ]);
+    expect(keptBy(site, 's3').some(([, bytes]) => Buffer.from(bytes).includes(lost))).toBe(true);
+  });
+
+  it('stays out at once if its epoch is newer', async () => {
+    const site = await new Installation().install();
+    site.start(site.leaders[0]);
+    await site.ticks(4);
+    const old = ['s1', 's2'].map((name) => site.volume(name));
+    for (let elections = 0; elections < 3; elections++) {
+      site.start(site.leaders[0]);
+      await site.ticks(4);
+    }
+    for (const name of ALL) site.stop(name);
+    for (const [at, name] of ['s1', 's2'].entries()) site.start(name, old[at]);
+    await site.untilServing(['s1', 's2']);
+    site.start('s3');
+    await site.ticks(0.5);
+    expect(site.whyOut('s3')).toContain('and has a quorum');
+  });
 });

@@ -119,6 +119,7 @@ export class Installation {
     ];
     const create = (ports: ServerOptions) => new (program?.Server ?? RecordingServer)(ports);
     const onFailure = (error: Error) => {
+      if (error.message.includes('no other member is listed')) return void this.log.push(`${name}: ${error.message}`);
       if (name !== 'copy' || !error.message.startsWith('another server answers')) throw error;
     };
     const process = this.world.spawn(name, { usesPromises: this.#usesPromises });

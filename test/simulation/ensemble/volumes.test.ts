@@ -2,7 +2,15 @@
 import { expect, it } from 'vitest';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
 import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
-import { AS_IN_THE_CHART, EMPTY, Installation, type Volume, withoutId, withoutLists } from './volumes.fixture.ts';
+import {
+  AS_IN_THE_CHART,
+  EMPTY,
+  Installation,
+  treeOf,
+  type Volume,
+  withoutId,
+  withoutLists,
+} from './volumes.fixture.ts';
 
 const SEEDS = 60;
 const MARKS = {
@@ -16,6 +24,41 @@ const MARKS = {
 /** Long enough for elections, snapshots and the expiry of all sessions. */
 const QUIET_TICKS = 30;
 const RECOVERY = 'nobody serves until a recovery';
+
+const WAIT = 'an empty member waits beside one that lags';
+
+const pathsOn = (site: Installation, name: string | undefined) =>
+  name === undefined ? [] : (treeOf(site.server(name)).match(/^\/\d\S*/gm) ?? []);
+
+/**
+ * A minority misses some writes. After a power cut, another minority has empty disks, and all return in any order.
+ * @returns whether an empty member had to wait
+ */
+async function loseDisks(site: Installation, random: SeededRandom): Promise<boolean> {
+  const shuffled = (names: readonly string[]) =>
+    names
+      .map((name) => ({ name, at: random.next() }))
+      .sort((a, b) => a.at - b.at)
+      .map(({ name }) => name);
+  const { voters } = site.server('s1').view().ensemble.ensemble;
+  if (voters.length < site.listed.length) return false;
+  const minority = () => shuffled(site.listed).slice(0, 1 + Math.floor(random.next() * Math.floor(voters.length / 2)));
+  const [lagging, emptied] = [minority(), minority()];
+  for (const name of lagging) site.stop(name);
+  await site.ticks(8);
+  const before = site.written.length;
+  await site.write(site.serving[0], 2);
+  const confirmed = [...pathsOn(site, site.serving[0]), ...site.written.slice(before)];
+  for (const name of site.listed) site.stop(name);
+  const logged = site.log.length;
+  for (const name of shuffled(site.listed)) {
+    site.start(name, emptied.includes(name) ? EMPTY : undefined);
+    await site.ticks([0, 0.1, 6][Math.floor(random.next() * 3)]);
+  }
+  await site.untilServing(site.listed);
+  for (const name of site.listed) expect(pathsOn(site, name)).toEqual(expect.arrayContaining(confirmed));
+  return site.log.slice(logged).some((line) => line.includes('it has no data'));
+}
 
 async function live(seed: number) {
   const random = new SeededRandom(seed, 'volumes');
@@ -56,6 +99,7 @@ async function live(seed: number) {
   for (let mistakes = 0; mistakes < 4; mistakes++) {
     await work();
     const intact = new Set(site.serving);
+    const confirmed = pathsOn(site, site.serving[0]);
     const restarted = new Set<string>();
     const [list] = site.serving.map((name) => site.server(name).view().ensemble.ensemble);
     for (const name of names.filter(() => random.next() < 0.4)) {
@@ -69,13 +113,12 @@ async function live(seed: number) {
     }
     const copying = isChart ? random.next() : 1;
     const original = pick(names);
-    const hasId = site.volume(original).has('ensemble-id');
     if (copying < 0.3) site.start('copy', site.volume(original), { myid: Number(original.slice(1)) });
     else if (copying < 0.6) {
       site.start(original.replace('s', 'x'), withoutLists(site.volume(original)), { listed: staging });
       await site.ticks(pick([0.1, 4]));
       // Leftover members may serve while a single voter is down, as their log says.
-      if (site.server(original).view().ensemble.ensemble.voters.length > 1) {
+      if (site.server(original).view().ensemble?.ensemble.voters.length > 1) {
         restarted.add(original);
         site.stop(original);
         await site.ticks(8);
@@ -90,9 +133,7 @@ async function live(seed: number) {
         .server(name)
         .view()
         .ensemble.ensemble.member(Number(original.slice(1)));
-    // A copy that started first gives way only to an original with its id. One without may have no data to take its place.
-    const mayStay = !hasId && restarted.has(original) && !site.serving.includes(original) ? ['copy'] : [];
-    expect(site.serving.filter((name) => ![...names, ...mayStay].includes(name) && isListed(name))).toEqual([]);
+    expect(site.serving.filter((name) => !names.includes(name) && isListed(name))).toEqual([]);
     // One tree is easy to have if nobody serves. But while a quorum is down, a leftover single voter may begin to serve.
     const isQuorum = (servers: string[]) => list?.hasQuorum((voter) => servers.includes(`s${voter}`));
     const hasRunThroughout = isQuorum([...intact].filter((name) => !restarted.has(name)));
@@ -102,6 +143,8 @@ async function live(seed: number) {
     // The copy of a server that the list lacks may have its place.
     const mustServe = [...intact].filter((name) => name !== original || list.member(Number(name.slice(1))));
     if (hasRunThroughout || isRestored) expect(site.serving).toEqual(expect.arrayContaining(mustServe));
+    if (isRestored)
+      for (const name of site.serving) expect(pathsOn(site, name)).toEqual(expect.arrayContaining(confirmed));
     for (const name of ['copy', ...staging]) site.stop(name);
   }
 
@@ -118,25 +161,35 @@ async function live(seed: number) {
   await site.ticks(QUIET_TICKS);
   expect(site.serving.toSorted()).toEqual(names);
   site.requireOneTree();
+  const hasWaited = await loseDisks(site, new SeededRandom(seed, 'lost disks'));
   const met = Object.entries(MARKS).filter(([, line]) => site.log.some((each) => line.test(each)));
-  return new Map([...met.map(([mark]) => mark), ...(needsRecovery ? [RECOVERY] : [])].map((mark) => [mark, 1]));
+  return new Map(
+    [...met.map(([mark]) => mark), ...(needsRecovery ? [RECOVERY] : []), ...(hasWaited ? [WAIT] : [])].map((mark) => [
+      mark,
+      1,
+    ]),
+  );
 }
 
-it('members that serve have one tree, and a quorum with right volumes serves', seeded(SEEDS), async () => {
-  await runSeeds({
-    name: 'members that serve have one tree',
-    file: 'test/simulation/ensemble/volumes.test.ts',
-    seeds: SEEDS,
-    covers: [...Object.keys(MARKS), RECOVERY],
-    run: live,
-  });
-});
+it(
+  'members that serve have one tree, and a majority with right volumes serves every confirmed write',
+  seeded(SEEDS),
+  async () => {
+    await runSeeds({
+      name: 'members that serve have one tree',
+      file: 'test/simulation/ensemble/volumes.test.ts',
+      seeds: SEEDS,
+      covers: [...Object.keys(MARKS), RECOVERY, WAIT],
+      run: live,
+    });
+  },
+);
 
 it.for([
   ['an empty volume', 197956536],
   ['a volume without an id', 371171804],
 ] as const)(
-  'a copy that starts just before its original leaves one tree, if both have %s',
+  'a copy that starts just before its original gives way, if both have %s',
   { tags: ['long'] },
   async ([, seed]) => {
     await live(seed);

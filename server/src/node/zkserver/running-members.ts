@@ -65,7 +65,7 @@ async function ask(members: readonly Member[], config: ServerConfig, runLog: Run
     });
   const caller: Introduction = {
     ...{ server: toServerId(config.serverId), run: newName(random) },
-    ...{ standing: 'new', ensemble: undefined, needsSnapshot: false },
+    ...{ standing: 'new', ensemble: undefined, isShared: false, needsSnapshot: false },
   };
   const rollCall = new RollCall({ network, authentication, introduce: () => caller });
   const answerOf = (member: Member): Promise<Answer[]> =>

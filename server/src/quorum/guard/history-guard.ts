@@ -8,8 +8,8 @@ import {
   newName,
   outranks,
   type Standing,
+  seemsShared,
 } from '../../identity.ts';
-import { isReconfigured } from '../../membership.ts';
 import type { Role } from '../../peer/contract.ts';
 import { log, type Millis, type Random } from '../../ports.ts';
 import type { QuorumPeer } from '../../quorum-peer.ts';
@@ -24,7 +24,7 @@ import { OwnTree, type OwnTreeOptions } from './own-tree.ts';
 type PartOptions = AdmissionOptions & OwnTreeOptions & ExaminationOptions;
 
 export interface HistoryGuardOptions
-  extends Omit<PartOptions, 'peer' | 'identity' | 'save' | 'introduce' | 'run' | 'tree' | 'askFollowers'> {
+  extends Omit<PartOptions, 'peer' | 'identity' | 'save' | 'introduce' | 'onMember' | 'run' | 'tree' | 'askFollowers'> {
   readonly peer: QuorumPeer;
   readonly file: IdentityFile;
   readonly random: Random;
@@ -60,6 +60,8 @@ export class HistoryGuard {
   /** On a follower: the last id that it has reported. */
   #leader: { reported?: string } = {};
   readonly #strangers = new Set<string>();
+  /** Set when this server was empty, and met a member with data and no leader. */
+  #whyEmpty: string | undefined;
 
   constructor(options: HistoryGuardOptions) {
     this.#options = options;
@@ -69,14 +71,18 @@ export class HistoryGuard {
       identity: () => options.file.newest,
       save: (changes: Partial<Identity>) => this.#save(changes),
     };
-    this.#admission = new Admission({ ...shared, introduce: () => this.introduction });
+    this.#admission = new Admission({
+      ...shared,
+      introduce: () => this.introduction,
+      onMember: (member) => this.#onMember(member),
+    });
     this.tree = new OwnTree({ ...shared, run: this.#run });
     this.#examination = new Examination({ ...shared, tree: this.tree, askFollowers: () => this.#askFollowers() });
   }
 
   get introduction(): Introduction {
-    const { id: ensemble, differs: needsSnapshot } = this.#options.file.newest;
-    return { server: this.#options.self, run: this.#run, standing: this.#standing, ensemble, needsSnapshot };
+    const { id: ensemble, differs: needsSnapshot, isShared = seemsShared(ensemble) } = this.#options.file.newest;
+    return { server: this.#options.self, run: this.#run, standing: this.#standing, ensemble, isShared, needsSnapshot };
   }
 
   get #standing(): Standing {
@@ -91,28 +97,28 @@ export class HistoryGuard {
 
   /** Why this server must not serve its data, with the remedy. */
   get whyOut(): string | undefined {
-    return this.#admission.whyOut ?? this.tree.whyOut;
+    const { abstains, leader } = this.#options.peer;
+    return (
+      this.#admission.whyOut ?? this.tree.whyOut ?? (abstains && leader === undefined ? this.#whyEmpty : undefined)
+    );
   }
 
   start(): void {
-    const { peer, file, random, runLog, onFailure, onDeadline } = this.#options;
-    if (this.tree.whyOut !== undefined) runLog.warn(`this server stays out: ${this.whyOut}`);
-    const { committed, proposed } = peer.membership;
-    // The file may not say whether the id is shared. A stored list of one shows that it is not.
-    const isShared = file.newest.isShared ?? committed.version === 0n;
-    const hasLeft = isShared && !this.#hasOthers && !isReconfigured(proposed ?? committed);
-    if (!hasLeft) return this.#admission.begin();
-    // Its own epoch would already win the next election of those that it has left.
-    file.secede(random, (error) => {
-      if (this.#isClosed) return;
-      if (error !== null) return onFailure(error);
-      this.#admission.begin();
-      onDeadline();
-    });
+    if (this.tree.whyOut !== undefined) this.#options.runLog.warn(`this server stays out: ${this.whyOut}`);
+    this.#admission.begin();
   }
 
-  get #hasOthers(): boolean {
-    return [...this.#options.peer.membership.committed.members].some(({ id }) => id !== this.#options.self);
+  /** An empty server would vote for any member, also for one that lacks the writes which its lost disk has confirmed. */
+  #onMember({ server, isShared, standing }: Introduction): void {
+    const { peer, step, runLog } = this.#options;
+    // A voter that belongs to every quorum has every confirmed write.
+    if (!isShared || peer.epochs.current > 0 || !peer.membership.hasQuorum((voter) => voter !== server)) return;
+    step({ kind: 'historyShared' });
+    if (standing === 'serving' || this.#whyEmpty !== undefined) return;
+    this.#whyEmpty =
+      `it has no data, but server ${server} has, so it does not vote until it has copied a leader's. Start the other members. ` +
+      'If they can form no majority without it, stop all, and run "zkserver recover" on the one with the newest data';
+    runLog.warn(`this server stays out: ${this.#whyEmpty}`);
   }
 
   nextDeadline(): Millis {
@@ -152,7 +158,10 @@ export class HistoryGuard {
   onNotification(notification: Notification): boolean | Notification {
     const other = notification.introduction;
     const isStranger = this.#isStranger(other);
-    if (!isRollCall(notification)) return !isStranger;
+    if (!isRollCall(notification)) {
+      if (other !== undefined && this.#options.peer.membership.isVoter(other.server)) this.#onMember(other);
+      return !isStranger;
+    }
     // It has started after this server's own roll call, and will lead without an election.
     if (isStranger && other?.standing === 'serving') this.#admission.begin();
     return this.rollCallAnswer;
@@ -282,11 +291,11 @@ export class HistoryGuard {
   }
 
   #save(changes: Partial<Identity>, saved?: () => void): void {
-    const { file, runLog, onFailure } = this.#options;
+    const { self, peer, file, runLog, onFailure } = this.#options;
     if (this.#isClosed) return;
     if (changes.id?.state === 'confirmed') runLog.info(`this is ensemble ${changes.id.value}`);
-    const isInUse = (changes.id ?? file.newest.id) !== undefined && this.#admission.hasServed;
-    file.change(isInUse ? { ...changes, isShared: this.#hasOthers } : changes, (error) =>
+    const isShared = peer.membership.committed.hasOthersThan(self);
+    file.change(this.#admission.hasServed ? { ...changes, isShared } : changes, (error) =>
       error === null ? saved?.() : onFailure(error),
     );
   }

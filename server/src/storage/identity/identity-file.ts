@@ -5,10 +5,12 @@
  *     rivals=<election address>/<its id, if it has one>[,…]
  *     differs=true|false
  *     [shared=true|false]
+ *     [successor=<election address>]
  */
-import { type EnsembleId, fieldsIn, formatId, newName, parseId } from '../../identity.ts';
-import type { Disk, Done, Random, RunLog } from '../../ports.ts';
+import { type EnsembleId, fieldsIn, formatId, parseId } from '../../identity.ts';
+import type { Disk, Done, RunLog } from '../../ports.ts';
 import { readText, replaceFile } from '../steps.ts';
+import { StorageError } from '../storage-error.ts';
 
 const IDENTITY_FILE_NAME = 'ensemble-id';
 const FILE_BYTES_MAX = 64 * 1024;
@@ -19,17 +21,19 @@ export interface Identity {
   readonly rivals: ReadonlyMap<string, string>;
   /** The tree differs from that of a quorum, and has not been replaced yet. */
   readonly differs: boolean;
-  /** Whether other members have this id too. A stored file may not say. */
+  /** Whether it has served beside other members. A stored file may not say. */
   readonly isShared?: boolean | undefined;
+  /** Where this member has met the ensemble that a recovery has made of its own. */
+  readonly successor?: string | undefined;
 }
 
-const format = ({ id, rivals, differs, isShared }: Identity): string =>
+const format = ({ id, rivals, differs, isShared, successor }: Identity): string =>
   `id=${formatId(id)}\nrivals=${[...rivals].map((rival) => rival.join('/'))}\ndiffers=${differs}\n` +
-  (isShared === undefined ? '' : `shared=${isShared}\n`);
+  (isShared === undefined ? '' : `shared=${isShared}\n`) +
+  (successor === undefined ? '' : `successor=${successor}\n`);
 
 export class IdentityFile {
   readonly #disk: Disk;
-  readonly #runLog: RunLog;
   #newest: Identity;
   #durable: Identity;
   /** Callers of {@link change}. Not empty while a write is under way. */
@@ -38,7 +42,6 @@ export class IdentityFile {
   /** @throws Error if the file can't be read */
   constructor(disk: Disk, runLog: RunLog) {
     this.#disk = disk;
-    this.#runLog = runLog;
     const text = disk.list().includes(IDENTITY_FILE_NAME)
       ? readText(disk, IDENTITY_FILE_NAME, FILE_BYTES_MAX)
       : undefined;
@@ -49,7 +52,13 @@ export class IdentityFile {
     const entries = [...(fields.get('rivals') ?? '').matchAll(/([^,]+)\/(\w*)/g)];
     const rivals = new Map(entries.map(([, address = '', value = '']) => [address, value]));
     const isShared = fields.has('shared') ? fields.get('shared') === 'true' : undefined;
-    this.#newest = { id, rivals, differs: fields.get('differs') === 'true', isShared };
+    this.#newest = {
+      id,
+      rivals,
+      differs: fields.get('differs') === 'true',
+      isShared,
+      successor: fields.get('successor'),
+    };
     this.#durable = this.#newest;
   }
 
@@ -67,15 +76,16 @@ export class IdentityFile {
     if (this.#waiting.push(done) === 1) this.#write();
   }
 
-  /** Gives a member's folder an id of its own, before it writes what the other members will never have. */
-  secede(random: Pick<Random, 'bytes'>, done: Done): void {
-    const { id: former, isShared = true } = this.#newest;
-    if (former === undefined || !isShared) return done(null);
-    const id: EnsembleId = { value: newName(random), state: 'confirmed', epoch: former.epoch, replaces: [] };
-    this.#runLog.warn(
-      `this server runs alone on a folder of ensemble ${former.value}. It is now ensemble ${id.value}, which any other members ignore`,
-    );
-    this.change({ id, isShared: false }, done);
+  /**
+   * For a server whose settings list no other member.
+   * @throws StorageError if the folder is that of one member among others
+   */
+  requireUnshared(): void {
+    if (!this.#newest.isShared) return;
+    const what =
+      'this is the data of a member of an ensemble, and no other member is listed. Alone, it would grant their locks a second time';
+    const remedy = 'Put its server.N lines back. To use the data alone, stop the others, and run "zkserver recover"';
+    throw new StorageError('FOLDER_UNUSABLE', `${what}. ${remedy}`, { file: this.#disk.name });
   }
 
   /** Waits for a write that is under way. */

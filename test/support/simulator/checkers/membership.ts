@@ -108,22 +108,6 @@ export function waitsForLaggard(
 }
 
 /**
- * Whether a member logs that it stays out because of a voter that is a quorum by itself, and has crashed before it began its next
- * epoch. That voter looks rolled back. Nobody could serve without it, and LIVENESS requires that the member serves once it leads.
- */
-export function waitsForOnlyVoter(
-  servers: readonly ObservedServer[],
-  { name, line }: { readonly name: string; readonly line: string },
-  wasBegun: (epoch: number) => boolean,
-): boolean {
-  const id = /^this server stays out: .* of server (\d+), and has a quorum\. If a reconfig/.exec(line)?.[1];
-  const [member, rival] = [name, `s${id}`].map((wanted) => servers.find((server) => server.name === wanted));
-  if (member === undefined || rival === undefined || rival.role !== undefined) return false;
-  const needsNobody = member.view().ensemble?.ensemble.hasQuorum((voter) => voter === Number(id)) === true;
-  return needsNobody && rival.epoch < member.epoch && !wasBegun(member.epoch);
-}
-
-/**
  * Whether an elected server logs that it gives up its tree, because a quorum contradicts it that has missed its last
  * epoch, which nobody began. It can't tell that from a rollback, and takes the side that loses nothing.
  */

@@ -6,7 +6,6 @@ import {
   MembershipChecker,
   needsRestart,
   waitsForLaggard,
-  waitsForOnlyVoter,
 } from '../../../support/simulator/checkers/membership.ts';
 import type { ObservedServer } from '../../../support/simulator/ensemble.ts';
 
@@ -59,23 +58,6 @@ it('lets a member ask for a restart only after a change, and while its tree has 
   expect(needsRestart(servers, 's2', line)).toBe(false);
   expect(needsRestart(servers, 's3', line)).toBe(false);
   expect(needsRestart(servers, 's1', 'this server stays out: it may be a copy')).toBe(false);
-});
-
-it('lets a member wait only for its single voter, while that one has an older epoch and does not lead', () => {
-  const line = 'this server stays out: it runs at the address of server 1, and has a quorum. If a reconfig has just';
-  const waits = (voters: number, rival: object, begun = 4) => {
-    const member = { name: 's2', epoch: 5, view: () => ({ ensemble: { ensemble: ensembleOf(voters) } }) };
-    return waitsForOnlyVoter(
-      [member, { name: 's1', ...rival }] as unknown as ObservedServer[],
-      { name: 's2', line },
-      (epoch) => epoch <= begun,
-    );
-  };
-  expect(waits(1, { epoch: 4 })).toBe(true);
-  expect(waits(1, { epoch: 4 }, 5)).toBe(false);
-  expect(waits(1, { epoch: 5 })).toBe(false);
-  expect(waits(1, { epoch: 4, role: 'leader' })).toBe(false);
-  expect(waits(2, { epoch: 4 })).toBe(false);
 });
 
 it('lets a server give up its tree only for a quorum that has missed an epoch which nobody began', () => {
