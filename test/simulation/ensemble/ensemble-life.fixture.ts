@@ -262,6 +262,8 @@ class EnsembleLife {
       this.#activations.push({ name, atMs: nowMs, change: changeOf(member) });
     const changeAtRollCall = (rival: string): bigint =>
       this.#activations.findLast((each) => each.name === rival && each.atMs <= nowMs - 1000)?.change ?? 0n;
+    // One that has never followed can't know that its disk is no new one.
+    if (line.startsWith('this server stays out: it has no data')) return member?.epoch === 0;
     if (hasUnbegunEpoch(ensemble.running, { name, line }, this.#history.wasBegun)) return true;
     if (!needsRestart(ensemble.running, name, line))
       return waitsForLaggard(ensemble.running, { name, line }, changeAtRollCall);

@@ -110,11 +110,12 @@ export class HistoryGuard {
 
   /** An empty server would vote for any member, also for one that lacks the writes which its lost disk has confirmed. */
   #onMember({ server, isShared, standing }: Introduction): void {
-    const { peer, step, runLog } = this.#options;
+    const { self, peer, step, runLog } = this.#options;
     // A voter that belongs to every quorum has every confirmed write.
     if (!isShared || peer.epochs.current > 0 || !peer.membership.hasQuorum((voter) => voter !== server)) return;
     step({ kind: 'historyShared' });
-    if (standing === 'serving' || this.#whyEmpty !== undefined) return;
+    const isNeeded = standing !== 'serving' && [self, server].every((each) => peer.membership.isVoter(each));
+    if (!isNeeded || this.#whyEmpty !== undefined) return;
     this.#whyEmpty =
       `it has no data, but server ${server} has, so it does not vote until it has copied a leader's. Start the other members. ` +
       'If they can form no majority without it, stop all, and run "zkserver recover" on the one with the newest data';
