@@ -121,13 +121,7 @@ it('the procedures for changing the members work as written', async () => {
   // Recover from the loss of a quorum.
   await ensemble.stopAll();
   const survivor = ensemble.member(4);
-  const epoch = Number(await readFile(join(survivor.folder, 'data/version-2/acceptedEpoch'), 'utf8'));
-  const list = `${zooCfgOf(survivor)}.dynamic.${(epoch + 1).toString(16)}00000000`;
-  await writeFile(list, lineOf(survivor));
-  await writeFile(
-    zooCfgOf(survivor),
-    (await readFile(zooCfgOf(survivor), 'utf8')).replace(/(?<=^dynamicConfigFile=).*/m, list),
-  );
+  expect(await output([ZKSERVER, 'recover', '--members', lineOf(survivor), zooCfgOf(survivor)])).toContain('recovered');
   await ensemble.restart(survivor);
   await untilVoters([survivor]);
   await expectWritten([survivor], written);
