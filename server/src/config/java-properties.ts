@@ -2,7 +2,16 @@ import type { SnapshotCompression } from '../storage/snapshot-format.ts';
 import { OWN_LIMITS, type ServerConfig } from './config.ts';
 import { type ConfigDraft, setAdmin, setThrottle } from './draft.ts';
 import { DIGEST_ALGORITHMS } from './sasl-config.ts';
-import { anyText, hostOf, lenientFlag, lenientNumber, type Reader, SettingError, strictNumber } from './values.ts';
+import {
+  anyText,
+  demandFlag,
+  hostOf,
+  lenientFlag,
+  lenientNumber,
+  type Reader,
+  SettingError,
+  strictNumber,
+} from './values.ts';
 
 /** The prefix that turns a key of zoo.cfg into the name of a Java property. */
 export const PROPERTY_PREFIX = 'zookeeper.';
@@ -42,8 +51,8 @@ const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
   ['db.autocreate', flag('createsDatabase')],
   ['audit.enable', flag('auditEnabled')],
   ['admin.enableServer', adminEnabled],
-  ['admin.forceHttps', lenientFlag((draft, value) => (draft.adminForcesHttps = value))],
-  ['admin.needClientAuth', lenientFlag((draft, value) => (draft.adminNeedsClientAuth = value))],
+  ['admin.forceHttps', demandFlag((draft, value) => (draft.adminForcesHttps = value))],
+  ['admin.needClientAuth', demandFlag((draft, value) => (draft.adminNeedsClientAuth = value))],
   ['admin.portUnification', lenientFlag((draft, value) => setAdmin(draft, { portUnification: value }))],
   ['admin.serverAddress', anyText((draft, value) => setAdmin(draft, { host: hostOf(value) }))],
   ['admin.serverPort', lenientNumber((draft, value) => setAdmin(draft, { port: value }))],

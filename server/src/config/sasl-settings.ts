@@ -17,6 +17,7 @@ import {
   type QuorumSaslConfig,
 } from './sasl-config.ts';
 import { badSetting, type Remark, type Setting } from './settings.ts';
+import { isUnclearDemand, PROTECTS_NOTHING, unclearDemand } from './values.ts';
 
 const JAAS_PROPERTY = 'java.security.auth.login.config';
 
@@ -112,7 +113,7 @@ class SaslSettings {
   read(): AuthenticationConfig {
     this.#remark(
       JAAS_PROPERTY,
-      `has no effect here, as in the original: set it in JVMFLAGS, as -D${JAAS_PROPERTY}=FILE`,
+      `has no effect here and ${PROTECTS_NOTHING}, as in the original: set it in JVMFLAGS, as -D${JAAS_PROPERTY}=FILE`,
     );
     const [sasl, quorumSasl] = [this.#ofClients(), this.#ofQuorum()];
     const fips = this.#settings.get('fips-mode');
@@ -142,7 +143,7 @@ class SaslSettings {
       const named = this.#settings.get('sasl.serverconfig');
       if (named !== undefined && this.#file !== undefined) throw badSetting(named, missing);
       for (const { key } of all.filter((setting) => isProvider(setting) || isSuperUser(setting))) {
-        this.#remark(key, `has no effect on logins: ${missing}`);
+        this.#remark(key, `has no effect on logins, and ${PROTECTS_NOTHING}: ${missing}`);
       }
       return undefined;
     }
@@ -177,10 +178,14 @@ class SaslSettings {
   }
 
   #requiredSchemes(hasSasl: boolean): readonly string[] {
-    const saslOnly = this.#enabled('sessionRequireClientSASLAuth');
-    const setting = saslOnly ?? this.#enabled('enforce.auth.enabled');
+    const [saslOnly, enforced] = ['sessionRequireClientSASLAuth', 'enforce.auth.enabled'].map((key) => {
+      const demand = this.#settings.get(key);
+      if (demand !== undefined && isUnclearDemand(demand.value)) throw badSetting(demand, unclearDemand(demand.value));
+      return this.#enabled(key);
+    });
+    const setting = saslOnly ?? enforced;
     if (setting === undefined) {
-      this.#remark('enforce.auth.schemes', 'has no effect without enforce.auth.enabled=true');
+      this.#remark('enforce.auth.schemes', `has no effect without enforce.auth.enabled=true, and ${PROTECTS_NOTHING}`);
       return [];
     }
     const schemes: string[] = saslOnly ? ['sasl'] : (this.#text('enforce.auth.schemes')?.match(/[^\s,]+/g) ?? []);

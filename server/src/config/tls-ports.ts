@@ -5,6 +5,7 @@ import type { ConfigDraft } from './draft.ts';
 import { badSetting, type Remark, type Setting } from './settings.ts';
 import { readClientTrustStore, readSslSettings, type SslFamily, sslFamilyOf } from './ssl-settings.ts';
 import type { ServerTlsOptions, TlsConfig } from './tls-options.ts';
+import { PROTECTS_NOTHING } from './values.ts';
 
 interface Surroundings {
   readonly settings: readonly Setting[];
@@ -124,10 +125,10 @@ class TlsPorts {
     if (adminForcesHttps)
       return { tls: this.#required('admin.forceHttps', 'ssl.quorum.', own), portUnification: false };
     const tls = adminServer?.portUnification ? this.#offered('admin.portUnification', 'ssl.quorum.', own) : undefined;
-    if (adminNeedsClientAuth) {
-      const what = tls === undefined ? 'has no effect and protects nothing' : 'does not restrict plain HTTP';
-      this.#warn('admin.needClientAuth', `${what}: set admin.forceHttps`);
-    }
+    if (adminNeedsClientAuth && tls === undefined)
+      throw this.#bad('admin.needClientAuth', 'needs HTTPS: set admin.forceHttps=true, or remove this line');
+    if (adminNeedsClientAuth)
+      this.#warn('admin.needClientAuth', 'does not restrict plain HTTP, so the port is open: set admin.forceHttps');
     return tls === undefined ? {} : { tls };
   }
 
@@ -164,7 +165,7 @@ class TlsPorts {
       if (this.#draft.adminServer?.clientTrustStore && setting.key.startsWith('ssl.trustStore.')) continue;
       const family = sslFamilyOf(setting);
       if (family !== undefined && !this.#used.has(family))
-        this.#warn(setting.key, `has no effect: it needs ${USERS[family]}`);
+        this.#warn(setting.key, `has no effect and ${PROTECTS_NOTHING}: it needs ${USERS[family]}`);
       else if (setting.key === `${family}sslProvider` && setting.value === 'JDK')
         this.#warn(setting.key, 'has no effect: Node uses OpenSSL');
     }
@@ -188,7 +189,7 @@ class TlsPorts {
     const location = `${family}keyStore.location`;
     if (this.#surroundings.settings.some((setting) => setting.key === location))
       return this.#required(key, family, own);
-    this.#warn(key, `has no effect: TLS needs ${location}`);
+    this.#warn(key, `has no effect and ${PROTECTS_NOTHING}: TLS needs ${location}`);
     return undefined;
   }
 

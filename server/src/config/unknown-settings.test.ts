@@ -42,7 +42,6 @@ it.each([
   ['metricsProvider.ssl.clientAuth=none', 'metricsProvider.ssl.need.client.auth'],
   ['quorum.auth.learner.loginContext=A', 'quorum.auth.learner.saslLoginContext'],
   ['X509AuthenticationProvider.clientCertIdType=SAN', "the certificate's subject"],
-  ['admin.needClientAuth=true', 'admin.forceHttps'],
 ])('%s starts, protects nothing, and leads to %s', (line, remedy) => {
   const { config, warnings } = parse(line);
   expect(warnings).toEqual([expect.stringMatching(/protects nothing(?!.*hush)/)]);

@@ -3,16 +3,18 @@
  * don't stop the start. If one sounds like a protection, the warning names the setting that gives it.
  */
 import { areSimilar } from 'zookeeper-protocol-ts/internal';
+import { NO_CLIENT_PORT, type ServerConfig } from './config.ts';
 import { JAVA_PROPERTIES, PROPERTY_PREFIX } from './java-properties.ts';
 import { ZOO_CFG_KEYS } from './keys.ts';
 import { SASL_KEYS } from './sasl-settings.ts';
 import { atCommandLine, isPlainProperty, type Setting } from './settings.ts';
 import { SSL_KEYS } from './ssl-settings.ts';
+import { PROTECTS_NOTHING } from './values.ts';
 
 /** Parts of the names of the settings that decide who gets in, and what they may do. */
 export const SECURITY_WORDS =
   'auth|sasl|ssl|tls|x509|acl|kerberos|secure|super|passw|fips|unification|cert|audit|admin\\.|4lw';
-const SOUNDS_SECURE = new RegExp(SECURITY_WORDS, 'i');
+export const SOUNDS_SECURE = new RegExp(SECURITY_WORDS, 'i');
 
 const NO_REVOCATION = 'there is no revocation: replace ssl.trustStore.location';
 
@@ -57,6 +59,18 @@ export function whyUnknown(key: string): string {
     return ['has no effect: this version does not know this setting', question ?? []].flat().join('; ');
   const remedy = question ?? MEANT.find(([name]) => name.test(key))?.[1];
   return `has no effect and protects nothing, as in Apache ZooKeeper: ${remedy}`;
+}
+
+/** Whoever has written a line that protects nothing may think that the server is closed. If it is not, the warning says so. */
+export function withOpenness(warnings: readonly string[], config: ServerConfig): string[] {
+  const isPlain = config.clientPort !== NO_CLIENT_PORT;
+  const hasLogin = Boolean(config.requiredAuthSchemes?.length) || (!isPlain && config.tls?.clientAuth === 'need');
+  const lacks = [hasLogin ? [] : 'a login', isPlain ? 'TLS' : []].flat().join(' or ');
+  return warnings.map((warning) =>
+    lacks !== '' && warning.includes(PROTECTS_NOTHING)
+      ? `${warning.replace(/(?<!\?)$/, '.')} The server is open to clients without ${lacks}`
+      : warning,
+  );
 }
 
 /** Kafka writes `ssl.cipher.suites`, for example. */

@@ -73,6 +73,23 @@ export const lenientFlag =
     return value === 'true' || value === 'false' ? undefined : `"${text}" counts as false: only true is true`;
   };
 
+/** Marks the warning for a line that may be meant as a protection. See `withOpenness`. */
+export const PROTECTS_NOTHING = 'protects nothing';
+
+/** Whether the value of a demand for logins or TLS may mean yes, although Java reads it as false. */
+export const isUnclearDemand = (text: string): boolean => !/^(true$|["']*($|(false|no|off|0)\b))/i.test(text);
+
+export const unclearDemand = (text: string): string =>
+  `"${text}" is neither true nor false, and would leave the server open: write only true or false`;
+
+/** A {@link lenientFlag} that demands logins or TLS. */
+export const demandFlag =
+  <Draft>(take: (draft: Draft, value: boolean) => void): Reader<Draft> =>
+  (text, draft) => {
+    if (isUnclearDemand(text)) throw new SettingError(unclearDemand(text));
+    return lenientFlag(take)(text, draft);
+  };
+
 /** A text that must not be empty. */
 export const strictText =
   <Draft>(take: (draft: Draft, value: string) => void): Reader<Draft> =>

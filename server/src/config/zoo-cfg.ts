@@ -30,7 +30,7 @@ import {
 } from './settings.ts';
 import { sslFamilyOf } from './ssl-settings.ts';
 import { settleTls } from './tls-ports.ts';
-import { whyUnread } from './unknown-settings.ts';
+import { whyUnread, withOpenness } from './unknown-settings.ts';
 
 /**
  * Reads a configuration from zoo.cfg and Java properties (`QuorumPeerConfig`). It accepts the same values in the same
@@ -149,7 +149,7 @@ function parseSettings(
         return warning === undefined ? [] : `${place}: ${key}: ${warning}`;
       },
     );
-    return { config, warnings: [own?.warning ?? [], warnings].flat(), places };
+    return { config, warnings: [own?.warning ?? [], withOpenness(warnings, config)].flat(), places };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     throw new ConfigError(`${file}: ${error.message}`, { cause: error });
