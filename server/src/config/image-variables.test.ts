@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { KEY_VARIABLES, settingsOfEnvironment, textOfSettings } from './image-variables.ts';
+import { KEY_VARIABLES, type KeyFlags, settingsOfEnvironment, textOfSettings } from './image-variables.ts';
 import { settingsOfFile } from './settings.ts';
 import { parseZooCfg } from './zoo-cfg.ts';
 
@@ -9,10 +9,23 @@ const valuesOf = (environment: Record<string, string>, flags = {}) =>
 const parse = (environment: Record<string, string>, flags = {}) =>
   parseZooCfg('', { file: 'the environment' }, { settings: settingsOfEnvironment(environment, flags) });
 
-it('without variables, or with empty ones, a server has port 2181 and a folder', () => {
+it('without variables, or with empty ones, a server has port 2181 on 127.0.0.1, and a folder', () => {
   const empty = Object.fromEntries([...KEY_VARIABLES.keys(), 'ZOO_SERVERS'].map((name) => [name, ' ']));
   for (const environment of [{}, empty])
-    expect(valuesOf(environment)).toEqual({ dataDir: 'zookeeper-data', clientPort: '2181' });
+    expect(valuesOf(environment)).toEqual({
+      dataDir: 'zookeeper-data',
+      clientPort: '2181',
+      clientPortAddress: '127.0.0.1',
+    });
+});
+
+it.each<[Record<string, string>, KeyFlags, string]>([
+  [{ ZOO_LOG_LEVEL: 'debug' }, { port: '1', 'data-dir': 'mine' }, '127.0.0.1'],
+  [{}, { host: '0.0.0.0' }, '0.0.0.0'],
+  [{ ZOO_DATA_DIR: '/data' }, {}, '::'],
+  [{ ZOO_CFG_EXTRA: 'snapCount=5' }, {}, '::'],
+])('with %j and %j, the client port listens on %s', (environment, flags, address) => {
+  expect(parse(environment, flags).config.clientPortAddress).toBe(address);
 });
 
 it.each([...KEY_VARIABLES])('%s is read like the key %s', (name, key) => {

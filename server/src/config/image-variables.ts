@@ -51,7 +51,10 @@ export function settingsOfEnvironment(environment: Environment, flags: KeyFlags)
       return value === undefined ? [] : settingAt(`--${flag}`, key, value);
     }),
   ]);
-  return lastOfEach([...defaultsFor(given), ...given]);
+  // Without a variable, this is a first try, and no container or member that other machines expect to reach.
+  const isFirstTry = settingVariablesIn(environment).length === 0;
+  const ofFirstTry = isFirstTry ? [settingAt(BY_DEFAULT, 'clientPortAddress', '127.0.0.1')] : [];
+  return lastOfEach([...defaultsFor(given), ...ofFirstTry, ...given]);
 }
 
 function* defaultsFor(given: readonly Setting[]): Generator<Setting> {
