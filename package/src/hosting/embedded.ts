@@ -2,6 +2,8 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { allowHosting, nameOfKind, toFolderString } from 'zookeeper-client-ts/internal';
+import { toTypedPath } from 'zookeeper-protocol-ts/folder/internal';
+import { toError } from 'zookeeper-protocol-ts/internal';
 import { startHost } from './start-host.ts';
 
 /**
@@ -13,7 +15,8 @@ import { startHost } from './start-host.ts';
  * Nothing starts until a client connects. The folder is created then, and one of the processes runs the server in a worker
  * thread. When that process ends, another takes over, and sessions and locks outlast the change.
  *
- * @param folder a path or a `file:` URL on a local disk. A relative path starts at the present working directory.
+ * @param folder a path or a `file:` URL on a local disk. A relative path starts at the present working directory, and
+ *   `~` is the home folder. A new folder's name may have no quotes, comment or variable, such as `$HOME`.
  * @returns `file:` with the absolute path. Append `#/app` for a chroot.
  * @throws InvalidArgumentError
  */
@@ -31,5 +34,9 @@ function toPath(folder: unknown): string {
   if (typeof href !== 'string') throw refusal(nameOfKind(folder));
   if (href.startsWith('file:///') && !href.includes('#')) return fileURLToPath(href);
   if (href !== folder || href.trim() === '' || href.startsWith('file:')) throw refusal(JSON.stringify(href));
-  return href;
+  try {
+    return toTypedPath(href);
+  } catch (error) {
+    throw new InvalidArgumentError('folder', `embedded(folder): ${toError(error).message}`);
+  }
 }

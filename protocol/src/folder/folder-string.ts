@@ -1,6 +1,7 @@
 /** The connect string `file:PATH[#/chroot]`, which names a folder in place of servers. `file:///…` is read as a URL. */
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { withHome } from './typed-path.ts';
 
 const PREFIX = 'file:';
 /** `file:2181` stays a host of that name. */
@@ -12,9 +13,9 @@ export function splitFolderString(connectString: string): [folder: string, chroo
   return folder === undefined ? undefined : [folder, chroot];
 }
 
-/** The absolute path that a string without a chroot names. @throws TypeError for a URL that is no path */
+/** The absolute path that a string without a chroot names. @throws Error for a URL that is no path, and as `withHome` does */
 export const toFolderPath = (folder: string): string =>
-  resolve(folder.startsWith(`${PREFIX}//`) ? fileURLToPath(folder) : folder.slice(PREFIX.length));
+  resolve(folder.startsWith(`${PREFIX}//`) ? fileURLToPath(folder) : withHome(folder.slice(PREFIX.length)));
 
 /** @param path absolute. A URL takes its place where a part of it would be read as a chroot. */
 export const toFolderString = (path: string): string =>

@@ -1,5 +1,7 @@
 /** The entry point `zookeeper-protocol-ts/folder/internal`: how clients and a host meet in a folder. */
 export { isFolder, splitFolderString, toFolderPath, toFolderString } from './folder-string.ts';
 export { patiently } from './held-files.ts';
+export { hideFromGit } from './hide-from-git.ts';
 export { RunFolder, type RunName, sessionOf, toSessionName } from './run-folder.ts';
 export { withShortPath } from './short-path.ts';
+export { toTypedPath, withHome } from './typed-path.ts';

@@ -1,6 +1,6 @@
 /** What `TestingServer` and the members of `TestingCluster` share: their defaults, and one run from start to stop. */
 import type { ServerConfig } from '../config/config.ts';
-import { DataFolders, type OpenFolders } from '../node/data-folders.ts';
+import { DataFolders, type OpenFolders, withTypedFolders } from '../node/data-folders.ts';
 import { finishRequests } from '../node/finish-requests.ts';
 import { nodeGzip } from '../node/gzip.ts';
 import { withoutFailures } from '../node/run-log.ts';
@@ -58,7 +58,7 @@ export async function startServerRun(options: ServerRunOptions): Promise<ServerR
   const { config } = options;
   const runLog = withoutFailures(options.runLog ?? SILENT);
   const tls = await TlsContexts.load(config, runLog);
-  const folders = options.memory ?? (await DataFolders.open(config, runLog));
+  const folders = options.memory ?? (await DataFolders.open(withTypedFolders(config), runLog));
   const release = (): Promise<void> => {
     tls.close();
     return folders.close();

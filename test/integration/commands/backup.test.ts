@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { createServer } from 'node:http';
-import { join } from 'node:path';
+import { basename, extname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePort } from '../../support/process/free-ports.fixture.ts';
 import { ConfiguredServer } from '../server/configured-servers.fixture.ts';
@@ -23,6 +23,7 @@ async function prepare() {
   const list = () =>
     fs
       .readdirSync(folder)
+      .filter((name) => !name.startsWith('.'))
       .sort()
       .map((name) => join(folder, name));
   return { server, port, folder, login, backup, first, list };
@@ -39,12 +40,16 @@ it('backup saves a private file that recover accepts', async () => {
 
 it('backup removes only its own old files, and keeps the new one if the clock has gone back', async () => {
   const { folder, backup, first, list } = await prepare();
-  const [future, foreign] = [join(folder, 'backup-29990101T000000.000Z'), join(folder, 'backup-of-mine')];
-  for (const file of [future, foreign, `${first}.unchecked`, join(folder, 'backup-20000101T000000.000Z')])
-    fs.writeFileSync(file, '');
+  const [unmarked, future, foreign] = ['20000101T000000.000Z', '29990101T000000.000Z', 'of-mine'].map((name) =>
+    join(folder, `backup-${name}`),
+  );
+  const mark = extname(fs.readdirSync(folder).find((name) => name.startsWith('.backup-')));
+  const [ofFuture, killed] = [mark, `${mark}.unchecked`].map((end) => join(folder, `.${basename(future)}${end}`));
+  for (const file of [unmarked, future, foreign, ofFuture, killed]) fs.writeFileSync(file, '');
   const saved = async (keep) => /^0 saved (.*): /.exec(await backup(keep))[1];
-  expect([first, await saved('3'), future, foreign]).toEqual(list());
-  expect([await saved('1'), foreign]).toEqual(list());
+  expect([unmarked, first, await saved('3'), future, foreign]).toEqual(list());
+  expect([unmarked, await saved('1'), foreign]).toEqual(list());
+  expect(fs.readdirSync(folder).filter((name) => name.startsWith('.backup-'))).toHaveLength(1);
 });
 
 async function gaugeOf({ running }: ConfiguredServer) {

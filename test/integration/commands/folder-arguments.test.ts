@@ -1,5 +1,5 @@
 // @module-tag long
-/** Each command that takes a folder, with both spellings: `./data` and `file:./data`. */
+/** Each command that takes a folder, with each spelling: `./data`, `file:./data` and `~/./data`. */
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +28,7 @@ async function prepare() {
     new Promise<string>((resolve) => {
       const [name, ...words] = line.split(' ');
       const command = fileURLToPath(new URL(`../../../dist/${name}.js`, import.meta.url));
-      const env = { PATH: process.env.PATH, ...more };
+      const env = { PATH: process.env.PATH, HOME: cwd, USERPROFILE: cwd, ...more };
       execFile(process.execPath, [command, ...words], { cwd, env }, (error, output, errors) =>
         resolve(`${error?.code ?? 0} ${output}${errors}`),
       );
@@ -47,7 +47,7 @@ const USES = {
   },
   async 'backup --to'({ run, at }, prefix) {
     expect(await run(`zkserver backup --to ${prefix}./backups file:./data`)).toMatch(/^0 saved/);
-    expect(fs.readdirSync(at('backups'))).toHaveLength(1);
+    expect(fs.globSync('backups/*', { cwd: at('.') })).toHaveLength(1);
   },
   async 'initialize --data-dir'({ run, at }, prefix) {
     expect(await run(`zkserver initialize --myid 2 --data-dir ${prefix}./new`)).toMatch(/^0 /);
@@ -89,11 +89,11 @@ const USES = {
   },
 };
 
-describe.each(['', 'file:'])('the spelling %s./data', (prefix) => {
+describe.each(['', 'file:', '~/'])('the spelling %s./data', (prefix) => {
   it.each(Object.keys(USES))('%s', async (use) => {
     const place = await prepare();
     await USES[use](place, prefix);
-    expect(fs.readdirSync(place.cwd).filter((name) => name.startsWith('file'))).toEqual([]);
+    expect(fs.readdirSync(place.cwd).filter((name) => /^(file|~)/.test(name))).toEqual([]);
   });
 });
 

@@ -1,4 +1,5 @@
 /** `zkserver backup file:…`. A server in this process writes the folder, as a host does. */
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -39,6 +40,12 @@ function replace(name: 'readdirSync' | 'statfsSync', implementation): void {
   });
 }
 
+const backupsIn = (to: string) =>
+  fs
+    .globSync('backup-*', { cwd: to })
+    .sort()
+    .map((name) => join(to, name));
+
 const stateOf = (folder: string) =>
   fs.readdirSync(folder, { recursive: true }).map((name) => [name, fs.statSync(join(folder, `${name}`)).ctimeMs]);
 
@@ -58,7 +65,68 @@ it('--keep removes the older backups, and a URL names the folder too', async () 
   const { data, to, backup } = await prepare();
   const save = async () => /^0 saved (.*): /.exec(await backup('--keep', '2', pathToFileURL(data).href))[1];
   const saved = [await save(), await save(), await save()];
-  expect(fs.readdirSync(to).map((name) => join(to, name))).toEqual(saved.slice(1));
+  expect(backupsIn(to)).toEqual(saved.slice(1));
+});
+
+const removeAll = (paths: string[]) => paths.map((path) => fs.rmSync(path, { recursive: true }));
+
+/** Each returns the folder that is backed up from then on, if that is another. */
+const OTHER_DATA = {
+  'another folder': (data) => `${data}-other`,
+  'a copy': (data) => fs.cpSync(data, `${data}-copy`, { recursive: true }) ?? `${data}-copy`,
+  'a new folder at its path': (data) => void removeAll([data]),
+  'a folder that has lost version-2': (data) => void removeAll([join(data, 'version-2')]),
+  'a folder that has lost its history': (data) => void removeAll(fs.globSync(`${data}/version-2/{log,snap,txn}*`)),
+  'a folder that is initialized again': async (data) =>
+    void (await zkserver('initialize', '--force', '--data-dir', data)),
+};
+
+it.for(Object.keys(OTHER_DATA))('backups of %s rotate among themselves', async (kind) => {
+  const { close, data, to, backup } = await prepare();
+  const save = async (folder) => /^0 saved (.*): /.exec(await backup('--keep', '1', `file:${folder}`))[1];
+  const only = await save(data);
+  await close();
+  const other = (await OTHER_DATA[kind](data)) ?? data;
+  await (await open(other)).close();
+  await save(other);
+  await (await open(other)).close();
+  const last = await save(other);
+  expect(backupsIn(to)).toEqual([only, last]);
+});
+
+it('data without an id keeps all its backups, with a warning, until its next start', async () => {
+  const { close, data, backup } = await prepare();
+  await close();
+  fs.rmSync(join(data, 'version-2', 'data-id'));
+  const save = () => backup('--keep', '1', `file:${data}`);
+  await save();
+  expect(await save()).toMatch(/^0 saved .*\nwarning: no backup is removed.*data-id/);
+  await open(data);
+  await save();
+  expect(await save()).toMatch(/^0 saved .*\nremoved .*\nkept 2 /);
+});
+
+it.for(['no', 'its own'])('Git takes neither data nor backups from a folder with %s .gitignore', async (kind) => {
+  const { home, data } = await prepare();
+  const git = (...words: string[]) => execFileSync('git', words, { cwd: home, encoding: 'utf8', stdio: 'pipe' });
+  git('init');
+  const mine = [kind === 'no' ? [] : '.gitignore', 'backup-script.sh'].flat();
+  for (const name of mine) fs.writeFileSync(join(home, name), 'without-newline');
+  await (await open(join(home, 'apart'), { dataLogDir: home })).client.create('/logged');
+  for (const to of [home, data]) expect(await zkserver('backup', '--to', to, `file:${data}`)).toMatch(/^0 saved/);
+  expect(git('ls-files', '--others', '--exclude-standard').trim().split('\n')).toEqual(mine);
+});
+
+it.skipIf(process.platform === 'win32').for([
+  ['only the owner', 0o755, 0],
+  ['a group that may write', 0o775, 0o060],
+] as const)('data and secret are for %s, also if they were open before', async ([, mode, granted]) => {
+  const { close, data } = await prepare();
+  await close();
+  const paths = ['version-2', 'session-secret'].map((name) => join(data, name));
+  for (const path of paths) fs.chmodSync(path, mode);
+  await open(data);
+  expect(paths.map((path) => fs.statSync(path).mode & 0o067)).toEqual([granted, granted]);
 });
 
 it('a backup begins again if a purge removes a listed file', async () => {
@@ -134,12 +202,12 @@ it.for([
   const earlier = fs.readdirSync(to);
   damage(join(data, 'version-2/log.1'));
   expect(await backup('--keep', '1', `file:${data}`)).toMatch(/^1 there is no new backup.*When a folder fails/);
-  expect([earlier.length, fs.readdirSync(to)]).toEqual([1, earlier]);
+  expect([backupsIn(to).length, fs.readdirSync(to)]).toEqual([1, earlier]);
 });
 
 it("a backup does not take the last room of the folder's volume", async () => {
   const { data, to, backup } = await prepare();
   replace('statfsSync', () => ({ blocks: 1e6, bavail: 1, bsize: 1024 }));
   expect(await backup(`file:${data}`)).toMatch(/^1 .*would take room that the server needs/);
-  expect(fs.readdirSync(to)).toEqual([]);
+  expect(fs.readdirSync(to)).toEqual(['.gitignore']);
 });

@@ -195,7 +195,7 @@ describe.skipIf(process.platform === 'win32')(
       for (const [n, data] of values.entries()) await client.create(`/before/${n}`, { data });
       loseData(server);
       for (let day = 0; day < 3; day++) expect(await backUp(server, '2')).not.toContain('removed');
-      expect(fs.readdirSync(join(server.folder, 'backups'))).toHaveLength(2);
+      expect(fs.globSync('backups/*', { cwd: server.folder })).toHaveLength(2);
       await recoverFromMemory(server);
       const reader = await (await server.start()).connect();
       for (const [n, data] of values.entries())

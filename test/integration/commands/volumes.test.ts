@@ -110,6 +110,6 @@ it('with the umask 002, another user of the group takes over after a crash', asy
   expect(await moveAndRestart([first, second])).not.toMatch(/EACCES|EPERM/);
   const names = fs.readdirSync(folder, { recursive: true, encoding: 'utf8' });
   expect(names).toEqual(expect.arrayContaining(['data/session-secret', 'data/txnlog-location', 'conf/zoo.cfg.bak']));
-  const made = names.filter((name) => name !== 'output' && !name.includes('in-use.'));
+  const made = names.filter((name) => name !== 'output' && !/in-use\.|\.gitignore$/.test(name));
   expect(made.filter((name) => (fs.statSync(join(folder, name)).mode & 0o067) !== 0o060)).toEqual([]);
 });

@@ -3,7 +3,7 @@
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -49,6 +49,19 @@ it('every command works with flags alone, and status finds a free port', async (
   expect(await run('stop')).toEqual(success('STOPPED'));
   expect(existsSync(join(cwd, 'zookeeper-data', 'zookeeper_server.port'))).toBe(false);
   expect(await run('status --port 0')).toEqual({ code: 1, output: expect.stringContaining('Client port not found') });
+});
+
+it('a first try listens on 127.0.0.1, names --host, hides its token, and can be stopped beside a later zoo.cfg', async () => {
+  const { cwd, run, log } = container({ SERVER_JVMFLAGS: '-Dzookeeper.admin.serverPort=0' });
+  writeFileSync(join(cwd, 'zookeeper.out'), '', { mode: 0o644 });
+  expect(await run('start --port 0')).toEqual(success('STARTED'));
+  expect(log()).toMatch(/^.*\n.*--host 0\.0\.0\.0\n(.*\n)*.*serving on 127\.0\.0\.1:(.*\n)*.*token=/);
+  if (process.platform !== 'win32') expect(statSync(join(cwd, 'zookeeper.out')).mode & 0o077).toBe(0);
+  writeFileSync(join(cwd, 'zoo.cfg'), 'dataDir=production\nclientPort=0\n');
+  for (const words of ['start', 'start-foreground', 'restart', 'print-cmd', 'recover'])
+    expect((await run(words)).output).toMatch(/production, which has no data.*zookeeper-data/);
+  expect(await run('status')).toEqual(success('Mode: standalone'));
+  expect(await run('stop')).toEqual(success('STOPPED'));
 });
 
 it('a log that the server would leave out stops the start, until a variable names it', async () => {

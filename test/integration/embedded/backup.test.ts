@@ -1,6 +1,6 @@
 // @module-tag long
 /** `zkserver backup file:…` while the folder is in use. `commands/folder-backup.test.ts` has the quiet cases. */
-import { readdirSync, rmSync } from 'node:fs';
+import { globSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
@@ -57,7 +57,7 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
           const acknowledged = numbersAfter('acknowledged', writer.stdout);
           const backup = command('zkserver', 'backup', '--to', 'backups', '--keep', '1', 'file:./data');
           expect([await backup.exited, backup.stderr]).toEqual([0, '']);
-          const [file, ...others] = readdirSync(join(cwd, 'backups'));
+          const [file, ...others] = globSync('*', { cwd: join(cwd, 'backups') });
           rmSync(join(cwd, 'restored'), { recursive: true, force: true });
           const recover = command('zkserver', 'recover', '--from', `backups/${file}`, '--data-dir', 'restored');
           expect([await recover.exited, recover.stderr, others]).toEqual([0, '', []]);

@@ -4,6 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   chownSync,
+  globSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -210,7 +211,7 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
           const { start, startUntil, command, cwd, data } = ownedPlace(test);
           await (await startUntil('connected', asUser(1001) + CONNECT)).stop('SIGKILL');
           test.expect(await command('zkserver', 'backup', '--to', 'backups', 'file:./data').exited).toBe(0);
-          const backup = join('backups', readdirSync(join(cwd, 'backups'))[0]);
+          const backup = globSync('backups/*', { cwd })[0];
           test.expect(await command('zkserver', 'recover', '--from', backup, 'file:./data').exited).toBe(0);
           await expectRefusal(test, start(asUser(1001) + CONNECT), data, 'chown -R');
           const zkserver = join(cwd, '../node_modules/curator-ts/dist/zkserver.js');

@@ -93,7 +93,7 @@ describe('the AdminServer', () => {
   });
 });
 
-it('new data files and folders give nothing to other users, and existing ones stay as they are', async ({ skip }) => {
+it('data is for its owner only, and an existing version-2 is closed too', async ({ skip }) => {
   skip(process.platform === 'win32', 'Windows has no file modes');
   const write = async (): Promise<void> => {
     await using server = await start({ dataLogDir: join(folder, 'log') });
@@ -104,8 +104,10 @@ it('new data files and folders give nothing to other users, and existing ones st
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
   const old = ['data', 'log/version-2', 'log/version-2/log.1', 'data/version-2/snapshot.0'];
   expect(names).toEqual(expect.arrayContaining(old));
-  expect(names.filter((name) => (modeOf(name) & 0o027) !== 0)).toEqual([]);
+  const secrets = names.filter((name) => /version-2|session-secret/.test(name));
+  expect(secrets.filter((name) => (modeOf(name) & 0o077) !== 0)).toEqual([]);
+  expect(names.filter((name) => !name.endsWith('.gitignore') && (modeOf(name) & 0o027) !== 0)).toEqual([]);
   for (const name of old) chmodSync(join(folder, name), 0o755);
   await write();
-  expect(old.map(modeOf)).toEqual(old.map(() => 0o755));
+  expect(old.map(modeOf)).toEqual([0o755, 0o700, 0o755, 0o755]);
 });

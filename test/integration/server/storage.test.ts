@@ -29,7 +29,8 @@ function start(options: Partial<ZooKeeperServerOptions> = {}): Promise<ZooKeeper
   });
 }
 
-const filesIn = async (dir: string): Promise<string[]> => (await readdir(join(folder, dir, 'version-2'))).sort();
+const filesIn = async (dir: string): Promise<string[]> =>
+  (await readdir(join(folder, dir, 'version-2'))).filter((name) => name !== 'data-id').sort();
 
 async function create(server: ZooKeeperServer, count: number, name = 'n'): Promise<void> {
   const { connection } = await RawConnection.withSession(server.address.port);

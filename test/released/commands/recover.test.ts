@@ -1,5 +1,5 @@
 /** `zkserver recover` of both versions, each on a copy of the release's data. Today's server finds the same in both. */
-import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ZooKeeper } from 'curator-ts';
 import { ZooKeeperServer } from 'curator-ts/server';
@@ -93,7 +93,7 @@ describe('the backup of a shared folder', () => {
       unpack(DATA, cwd, 'embedded');
       const saved = await run(saving, 'zkserver', ['backup', '--to', to, `file:${join(cwd, 'embedded')}`]);
       expect(saved).toMatchObject({ exitCode: 0, errors: '' });
-      const words = ['recover', '--from', join(to, readdirSync(to)[0]), '--data-dir', dataDir];
+      const words = ['recover', '--from', join(to, globSync('backup-*', { cwd: to })[0]), '--data-dir', dataDir];
       expect(await run(restoring, 'zkserver', words)).toMatchObject({ exitCode: 0 });
       return (await open(dataDir)).znodes;
     };

@@ -1,8 +1,8 @@
-import { splitFolderString, toFolderPath } from 'zookeeper-protocol-ts/folder/internal';
+import { splitFolderString, toFolderPath, toTypedPath } from 'zookeeper-protocol-ts/folder/internal';
 import { ToolError } from './tool-output.ts';
 
-/** The path of a folder that a command was given, as `./data` or as `file:./data`. @throws ToolError */
-export const folderPathOf = (word: string): string => pathInFolderString(word) ?? word;
+/** The path of a folder that a command was given, as `./data` or as `file:./data`. @throws Error */
+export const folderPathOf = (word: string): string => toTypedPath(pathInFolderString(word) ?? word);
 
 /** @returns undefined unless the word is like `file:./data`. @throws ToolError */
 export function pathInFolderString(word: string): string | undefined {

@@ -2,7 +2,7 @@ import { closeSync, ftruncateSync, openSync, rmSync, writeSync } from 'node:fs';
 import { counterOf, epochOf, JuteReader, JuteWriter, txn, type Zxid } from 'zookeeper-protocol-ts';
 import { codeOf } from 'zookeeper-protocol-ts/internal';
 import { LOG_HEADER_BYTES, paddedSize, writeLogEntry, writeLogHeader } from '../../storage/txn-log-format.ts';
-import { DATA_FILE_MODE } from '../file-modes.ts';
+import { DATA_FILE_MODE, keepPrivate } from '../file-modes.ts';
 import { readDamagedLog } from './damaged-log.ts';
 import { openInput } from './tool-input.ts';
 import { ToolError, ToolExit, type ToolOutput } from './tool-output.ts';
@@ -148,7 +148,9 @@ class LogCopy implements Disposable {
 
 function openCopy(path: string, isNew: boolean): number {
   try {
-    return openSync(path, isNew ? 'wx' : 'w', DATA_FILE_MODE);
+    const descriptor = openSync(path, isNew ? 'wx' : 'w', DATA_FILE_MODE);
+    keepPrivate(descriptor);
+    return descriptor;
   } catch (error) {
     if (codeOf(error) !== 'EEXIST') throw error;
     throw new ToolError(`Recovery file ${path} already exists or not writable`);

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -18,13 +18,14 @@ import { nodeGzip } from '../gzip.ts';
 import { backupNoteIn, noteAttempt, noteBackup } from '../health/backup-note.ts';
 import { OpenedFile } from '../readable-file.ts';
 import { readLogin, requestSnapshot } from './backup-download.ts';
+import { BackupSeries } from './backup-series.ts';
 import { CONFIG_FLAGS, type ConfigArguments, findExistingConfig } from './config-source.ts';
 import { readLiveFolder } from './live-folder.ts';
 import { readConfig } from './zoo-cfg-file.ts';
 
 const USAGE = `usage: zkserver backup --to FOLDER --login FILE [--keep COUNT] [zoo.cfg]
        zkserver backup --to FOLDER [--keep COUNT] file:DATA
-  Fetches a backup from this machine's server, and checks it. Only then it removes older ones.
+  Fetches a backup from this machine's server, and checks it. Only then it removes older ones of the same data.
   --to FOLDER   where the backups are
   --login FILE  has the super user's login, as user:password
   --keep COUNT  how many backups stay; default: 7
@@ -38,10 +39,6 @@ const FLAGS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-/** Other files in the folder are never removed. */
-const OWN_NAME = /^backup-\d{8}T\d{6}\.\d{3}Z(\.unchecked)?$/;
-const UNCHECKED = '.unchecked';
-
 /** Saves a backup of a running server, or of a folder. @throws if it can't; all earlier backups stay then */
 export async function backup(words: readonly string[]): Promise<void> {
   const { values: flags, positionals } = parseTool(words, FLAGS);
@@ -54,35 +51,27 @@ export async function backup(words: readonly string[]): Promise<void> {
   if (!/^[1-9]\d*$/.test(keep)) throw new ToolError(`--keep must be a whole number above 0, and is "${keep}"`);
   const [needless] = Object.keys(ofServer);
   if (folder && needless) throw new ToolError(`a folder's backup needs no --${needless}: leave it out`);
-  const earlier = await (folder ? backUpFolder(to, folder) : backUpServer(to, login, { ...ofServer, name }));
-  // The new one is not among these, so it stays even if the clock has gone back.
-  const newestFirst = earlier.sort().reverse();
-  for (const old of newestFirst.slice(Number(keep) - 1)) {
-    rmSync(join(to, old), { force: true });
-    console.log(`removed ${join(to, old)}`);
-  }
+  await (folder ? backUpFolder(to, folder, +keep) : backUpServer(to, login, +keep, { ...ofServer, name }));
 }
 
-/** @returns the names of the other backups in `to` */
-async function backUpFolder(to: string, folder: string): Promise<string[]> {
+async function backUpFolder(to: string, folder: string, keep: number): Promise<void> {
   const wallMs = Date.now();
   const options = { database: readLiveFolder(folder), withDigest: true, withLastZxid: true };
   let bytes = 0;
   for (const slice of snapshotSlices(options)) bytes += slice.length;
-  const earlier = prepare(to);
-  const name = await saveInto(to, { contents: snapshotSlices(options), bytes, wallMs, dataFolders: [folder] });
-  return earlier.filter((each) => each !== name);
+  const series = new BackupSeries({ to, dataDir: folder });
+  const name = await saveInto(series, { contents: snapshotSlices(options), bytes, wallMs, dataFolders: [folder] });
+  series.rotate(name, keep);
 }
 
-/** @returns the names of the other backups in `to` */
-async function backUpServer(to: string, login: string, given: ConfigArguments): Promise<string[]> {
-  const source = findExistingConfig(given, { keepsDefaultData: true });
+async function backUpServer(to: string, login: string, keep: number, given: ConfigArguments): Promise<void> {
+  const source = findExistingConfig(given, { afterFirstTry: 'findIt' });
   // The folder that has `myid` may be gone.
   const { config } = await readConfig(source, { skipsSasl: true, takesAnyId: true });
   const { dataDir, dataLogDir } = config;
   // Before the work, which a lack of memory may kill.
   const canNote = existsSync(dataDir) && tellServer(config, () => noteAttempt(dataDir));
-  const earlier = prepare(to);
+  const series = new BackupSeries({ to, dataDir });
   const response = await requestSnapshot(config, readLogin(login));
   // Named after the end of its data, a rescue neither passes for a newer backup, nor pushes one out each day.
   const strandedAt = Date.parse(String(response.headers[STRANDED_HEADER]));
@@ -90,12 +79,12 @@ async function backUpServer(to: string, login: string, given: ConfigArguments): 
   const wallMs = isRescue ? strandedAt : Date.now();
   const bytes = Number(response.headers['content-length']);
   const download = { contents: response, bytes, wallMs, dataFolders: [dataDir, dataLogDir] };
-  const name = await saveInto(to, download).finally(() => response.destroy());
+  const name = await saveInto(series, download).finally(() => response.destroy());
   if (isRescue) {
     const time = new Date(wallMs).toISOString();
     console.error(`warning: the server's files are gone, and it has not served since ${time}. This is its memory`);
   } else if (canNote) tellServer(config, () => noteBackup(dataDir, wallMs));
-  return earlier.filter((each) => each !== name);
+  series.rotate(name, keep);
 }
 
 /** A backup is good without its note. @returns whether there is one */
@@ -111,14 +100,6 @@ function tellServer({ dataDir, prometheus }: ServerConfig, note: () => void): bo
   }
 }
 
-/** Makes the folder of the backups, and removes what a killed run has left there. @returns the names of its backups */
-function prepare(to: string): string[] {
-  mkdirSync(to, { recursive: true, mode: 0o700 });
-  const found = readdirSync(to).filter((name) => OWN_NAME.test(name));
-  for (const name of found) if (name.endsWith(UNCHECKED)) rmSync(join(to, name), { force: true });
-  return found.filter((name) => !name.endsWith(UNCHECKED));
-}
-
 interface NewBackup {
   readonly contents: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   /** NaN if the size is unknown. */
@@ -130,11 +111,12 @@ interface NewBackup {
 }
 
 /** @returns its name */
-async function saveInto(to: string, fresh: NewBackup): Promise<string> {
+async function saveInto(series: BackupSeries, fresh: NewBackup): Promise<string> {
+  const { to } = series;
   const name = `backup-${new Date(fresh.wallMs).toISOString().replace(/[-:]/g, '')}`;
   try {
     requireRoom(to, fresh);
-    await save(fresh, join(to, name));
+    await save(fresh, { path: join(to, name), unchecked: series.uncheckedPathOf(name) });
   } catch (error) {
     throw new ToolError(`there is no new backup in ${to}: ${printable(toError(error).message)}`);
   }
@@ -152,8 +134,7 @@ function requireRoom(to: string, { bytes, dataFolders }: NewBackup): void {
 }
 
 /** A file gets its name only when `zkserver recover` would accept it. */
-async function save({ contents }: NewBackup, path: string): Promise<void> {
-  const unchecked = path + UNCHECKED;
+async function save({ contents }: NewBackup, { path, unchecked }: Record<'path' | 'unchecked', string>): Promise<void> {
   const file = await open(unchecked, 'wx', 0o600);
   try {
     await writeFile(file, contents)

@@ -26,7 +26,7 @@ function prepare(files: readonly string[], environment: Record<string, string> =
   }
 }
 
-const find = (given: ConfigArguments = {}) => findConfig(given, { keepsDefaultData: true });
+const find = (given: ConfigArguments = {}) => findConfig(given, { afterFirstTry: 'refuse' });
 
 it.each<[string[], Record<string, string>, ConfigArguments, string]>([
   [['zoo.cfg', 'conf/zoo.cfg'], {}, {}, 'zoo.cfg'],
@@ -44,6 +44,8 @@ it.each<[string[], Record<string, string>, ConfigArguments, string]>([
   [['a/zoo.cfg', 'a/x.cfg', 'a/zookeeper-env.sh: ZOOCFG=x.cfg'], { ZOOCFGDIR: 'a' }, {}, 'a/x.cfg'],
   [['b/zoo.cfg', 'conf/zookeeper-env.sh: ZOOCFGDIR=b'], {}, {}, 'b/zoo.cfg'],
   [['a/zoo.cfg', 'b/x.cfg', 'a/java.env: ZOOCFG=b/x.cfg'], { ZOOCFGDIR: 'a' }, {}, 'b/x.cfg'],
+  [['zoo.cfg: dataDir=zookeeper-data', 'zookeeper-data/version-2/a'], {}, {}, 'zoo.cfg'],
+  [['zoo.cfg', 'zookeeper-data/version-2/a'], {}, { name: 'zoo.cfg' }, 'zoo.cfg'],
   [['zoo.cfg', 'java.env: eval x'], {}, {}, 'zoo.cfg'],
   [['zoo.cfg', 'zookeeper-data/version-2/a', 'data/version-2/a'], {}, {}, 'zoo.cfg'],
 ])('among %j, with %j and %j, the file is %s', (files, environment, given, file) => {
@@ -72,6 +74,23 @@ it.each<[string[], Record<string, string>, ConfigArguments, RegExp]>([
   expect(() => find(given)).toThrow(message);
 });
 
+it.each<[string, Record<string, string>, ConfigArguments]>([
+  ['zookeeper-data', {}, {}],
+  ['mine', { ZOO_DATA_DIR: 'mine' }, {}],
+  ['mine', {}, { 'data-dir': 'mine' }],
+])(
+  'a zoo.cfg beside a first try in %s, with %j and %j, is refused, and that server is found',
+  (tried, environment, given) => {
+    prepare(['zoo.cfg', `${tried}/version-2/a`], environment);
+    expect(() => find(given)).toThrow(`names the folder ${resolve('data')}, which has no data`);
+    expect(() => find(given)).toThrow(`has left data in ${resolve(tried)}`);
+    for (const text of [ZOO_CFG, 'clientPort=1']) {
+      writeFileSync('zoo.cfg', text);
+      expect(findConfig(given, { afterFirstTry: 'findIt' }).file).toBeUndefined();
+    }
+  },
+);
+
 it('a link to a zoo.cfg that is not mounted stops the start', async ({ skip }) => {
   skip(process.platform === 'win32', 'on Windows, a link to a file needs a privilege');
   prepare([], { ZOO_CONF_DIR: '.' });
@@ -81,7 +100,8 @@ it('a link to a zoo.cfg that is not mounted stops the start', async ({ skip }) =
 
 it.each<[string[], Record<string, string>, ConfigArguments, string]>([
   [['x.cfg', 'a/x.cfg'], { ZOOCFGDIR: 'a' }, { name: 'x.cfg' }, 'Apache ZooKeeper would use'],
-  [['zoo.cfg', 'zookeeper-data/version-2/a'], {}, {}, 'zoo.cfg is not used, because ./zookeeper-data has data'],
+  [['zoo.cfg'], { ZOO_CFG_EXTRA: 'enforce.auth.enabled=true' }, {}, 'The server is open'],
+  [['zoo.cfg'], { ZOO_ENABLE_AUTH: 'yes' }, {}, 'The server is open'],
   [
     ['zoo.cfg'],
     { ZOO_SERVERS: 'server.1=a:1:2', ZOO_TICK_TIME: '5' },

@@ -1,10 +1,12 @@
 /** Finds the configuration of a command: a zoo.cfg, as Apache ZooKeeper's `zkEnv.sh` does, or else the environment. */
 import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
+import { withHome } from 'zookeeper-protocol-ts/folder/internal';
+import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../../config/config.ts';
 import { DEFAULT_DATA_DIR, KEY_FLAGS, type KeyFlags, settingVariablesIn } from '../../config/image-variables.ts';
 import { versionFolder } from '../data-folders.ts';
-import { folderPathOf } from '../file-tools/folder-argument.ts';
+import { folderPathOf, pathInFolderString } from '../file-tools/folder-argument.ts';
 import { fileChosenIn, namedConfigFolder } from './java-flags.ts';
 import { type ConfigSource, readFolders } from './zoo-cfg-file.ts';
 
@@ -22,12 +24,18 @@ const TEXT = { type: 'string' } as const;
 /** The flags of all commands. */
 export const CONFIG_FLAGS = { configfile: TEXT, config: TEXT, port: TEXT, host: TEXT, 'data-dir': TEXT } as const;
 
+/** `findIt` is for commands that only ask or stop the server of the first try. */
+type AfterFirstTry = 'refuse' | 'findIt';
+
 /**
  * Also sets ZOOCFGDIR where `zkEnv.sh` would. A server in the background inherits it, and finds the same scripts.
- * @param keepsDefaultData whether data in `./zookeeper-data` wins over an unused zoo.cfg that nobody has named
+ * @param afterFirstTry for an unused zoo.cfg that nobody has named, beside the data of a server without one. Default: use it
  * @throws ConfigError
  */
-export function findConfig(given: ConfigArguments, { keepsDefaultData = false } = {}): ConfigSource {
+export function findConfig(
+  given: ConfigArguments,
+  { afterFirstTry }: { afterFirstTry?: AfterFirstTry } = {},
+): ConfigSource {
   const { name, configfile, config, port, host, 'data-dir': dataDir } = given;
   if (config !== undefined) process.env.ZOOCFGDIR = config;
   const flags = { port, host, 'data-dir': dataDir && folderPathOf(dataDir) };
@@ -35,7 +43,7 @@ export function findConfig(given: ConfigArguments, { keepsDefaultData = false } 
     ? { file: configfile }
     : name
       ? findNamed(name, config)
-      : findUnnamed(config, keepsDefaultData);
+      : findUnnamed(config, flags, afterFirstTry);
   for (const [flag, key] of Object.entries(KEY_FLAGS)) {
     if (file !== undefined && Reflect.get(flags, flag) !== undefined)
       throw new ConfigError(`--${flag} is for a server without a zoo.cfg: set ${key} in ${file}`);
@@ -77,7 +85,7 @@ function findNamed(name: string, config: string | undefined): Found {
   const isBare = basename(name) === name;
   const candidates = config !== undefined ? [...inFolders, name] : isBare ? [name, ...inFolders] : [name];
   const [file = candidates[0] ?? name, ...others] = candidates.filter((each) => existsSync(each));
-  if (isFolder(folderPathOf(file)))
+  if (isFolder(pathInFolderString(file) ?? withHome(file)))
     throw new ConfigError(`${name} is a folder: name a zoo.cfg there, or a data folder after --data-dir`);
   const ofOriginal = isBare ? namedConfigFolder() && inFolders[0] : name;
   if (!ofOriginal || !others.includes(ofOriginal) || realpathSync(ofOriginal) === realpathSync(file)) return { file };
@@ -93,7 +101,7 @@ function isFolder(path: string): boolean {
   }
 }
 
-function findUnnamed(config: string | undefined, keepsDefaultData: boolean): Found {
+function findUnnamed(config: string | undefined, flags: KeyFlags, afterFirstTry: AfterFirstTry | undefined): Found {
   const { ZOOCFG, ZOOCFGDIR, ZOO_CONF_DIR } = process.env;
   const folders = configFolders();
   const files = folders.map((folder) => resolve(folder, ZOOCFG || 'zoo.cfg'));
@@ -102,11 +110,9 @@ function findUnnamed(config: string | undefined, keepsDefaultData: boolean): Fou
     const chosen = fileChosenIn(folder, { hasZooCfg: isThere(usual) });
     if (chosen === undefined && !isThere(usual)) continue;
     const file = chosen ?? usual;
-    if (keepsDefaultData && !ZOOCFG && namedConfigFolder() === undefined && hasOnlyDefaultData(file))
-      return {
-        file: undefined,
-        warnings: [`${file} is not used, because ./${DEFAULT_DATA_DIR} has data: name the file to use it`],
-      };
+    const tried = !ZOOCFG && namedConfigFolder() === undefined && firstTryOf(flags);
+    const instead = tried && afterFirstTry && besideFirstTry(file, tried, afterFirstTry);
+    if (instead) return instead;
     if (chosen !== undefined) process.env.ZOOCFGDIR = folder;
     return { file };
   }
@@ -134,8 +140,30 @@ function isThere(file: string): boolean {
   }
 }
 
-/** Whether the server has run here without a zoo.cfg, and never with this one. */
-function hasOnlyDefaultData(file: string): boolean {
-  if (!existsSync(versionFolder(DEFAULT_DATA_DIR))) return false;
-  return !existsSync(versionFolder(readFolders({ file, flags: {} }).dataDir));
+/** The folder of a server that has run here without a zoo.cfg, if it has data. */
+function firstTryOf(flags: KeyFlags): string | undefined {
+  const folder = flags['data-dir'] || process.env.ZOO_DATA_DIR?.trim() || DEFAULT_DATA_DIR;
+  return existsSync(versionFolder(folder)) ? resolve(folder) : undefined;
+}
+
+/**
+ * Following the file would leave the first try's data behind, and ignoring it would drop its demands for logins.
+ * @returns undefined if the file is to be used
+ * @throws ConfigError
+ */
+function besideFirstTry(file: string, tried: string, afterFirstTry: AfterFirstTry): Found | undefined {
+  try {
+    const { dataDir } = readFolders({ file, flags: {} });
+    if (existsSync(versionFolder(dataDir))) return undefined;
+    throw new ConfigError(
+      `${file} names the folder ${resolve(dataDir)}, which has no data, but a server without a zoo.cfg has left data in ` +
+        `${tried}. Stop that server with "zkserver stop". Then:\n` +
+        `  to keep its data:  set dataDir=${toPropertyValue(tried)}\n` +
+        `  to begin empty:    move ${tried} away, or name the file after the command`,
+    );
+  } catch (error) {
+    // Also beside a file that is not finished yet.
+    if (afterFirstTry === 'refuse') throw error;
+    return { file: undefined, warnings: [`${file} is not used, because ${tried} has the data`] };
+  }
 }

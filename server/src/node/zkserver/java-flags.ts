@@ -1,5 +1,6 @@
 import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { withHome } from 'zookeeper-protocol-ts/folder/internal';
 import { decodeText, toError } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../../config/config.ts';
 import { OF_RUN_LOG } from '../../config/scripts/script-variables.ts';
@@ -8,7 +9,7 @@ import { type JavaFlags, readJavaFlags } from '../../config/scripts/start-script
 
 /** The folder of zoo.cfg and the scripts, if `--config` or a variable names one. */
 export const namedConfigFolder = (): string | undefined =>
-  process.env.ZOOCFGDIR || process.env.ZOO_CONF_DIR || undefined;
+  withHome(process.env.ZOOCFGDIR || process.env.ZOO_CONF_DIR || '') || undefined;
 
 /** Reads the environment, and the scripts beside a zoo.cfg and in the named folder. @throws ConfigError */
 export function javaFlagsFor(zooCfg: string | undefined): JavaFlags {

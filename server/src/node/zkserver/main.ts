@@ -45,7 +45,7 @@ const USAGE = `usage: zkserver {start|start-foreground|stop|restart|status|print
   Without a file name: zoo.cfg in ZOOCFGDIR or ZOO_CONF_DIR, or else in the working folder or its conf.
   Without a zoo.cfg: the official image's variables (ZOO_MY_ID, ZOO_SERVERS, ZOO_CFG_EXTRA, ...), and these flags:
   --port PORT       default: 2181; 0 takes a free one
-  --host ADDRESS    default: all addresses
+  --host ADDRESS    default: 127.0.0.1, or all addresses if one of those variables is set. In a container: 0.0.0.0
   --data-dir FOLDER default: ./zookeeper-data
   ZOO_LOG_LEVEL is error, warn, info or debug.
   Java properties can be set in the file, or in JVMFLAGS as -Dname=value, also in java.env beside the file.
@@ -80,7 +80,8 @@ export async function main(words: readonly string[], httpHandlers?: readonly Htt
     }
     const given = argumentsIn(rest);
     if (given !== undefined && isOnServer) {
-      const source = findConfig({ config, ...given }, { keepsDefaultData: true });
+      const afterFirstTry = command === 'stop' || command === 'status' ? 'findIt' : 'refuse';
+      const source = findConfig({ config, ...given }, { afterFirstTry });
       if (run === undefined) return await startForeground(source, httpHandlers);
       const lack = ON_A_NEW_SERVER.has(command) ? undefined : lackOf(source);
       if (lack !== undefined) throw new ConfigError(`${lack}\n${USAGE}`);

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { toServerId } from 'zookeeper-protocol-ts';
+import { toTypedPath } from 'zookeeper-protocol-ts/folder/internal';
 import { decodeText, NOT_UTF8, toError } from 'zookeeper-protocol-ts/internal';
 import { ConfigError, NO_CLIENT_PORT } from '../../config/config.ts';
 import {
@@ -13,7 +14,9 @@ import {
 import { withWarnings } from '../../config/lone-backslashes.ts';
 import type { IdSources } from '../../config/own-id.ts';
 import type { HeapFlag } from '../../config/scripts/start-scripts.ts';
-import { badSetting, type Setting, settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
+import { badSetting, FOLDER_KEY, type Setting, settingsOfFile, settingsOfProperties } from '../../config/settings.ts';
+import { SOUNDS_SECURE, withOpenness } from '../../config/unknown-settings.ts';
+import { PROTECTS_NOTHING } from '../../config/values.ts';
 import { type CommandSources, type ParsedZooCfg, parseZooCfg, type ZooCfgOptions } from '../../config/zoo-cfg.ts';
 import { linesOf } from '../../quorum/membership/dynamic-config-files.ts';
 import { readJaasFile } from '../jaas-file.ts';
@@ -62,12 +65,11 @@ export async function readZooCfg(
   if (parsed.places.has('dynamicConfigFile') && !parsed.config.reconfigEnabled) requireNoChange(file);
   if (parsed.places.has('dynamicConfigFile')) requireKnownPlainPort(file, parsed);
   const unused = settingVariablesIn(process.env).join(', ');
+  const ofExtra = SOUNDS_SECURE.test(process.env.ZOO_CFG_EXTRA ?? '') ? `. ZOO_CFG_EXTRA ${PROTECTS_NOTHING}` : '';
+  const ofUnused = unused === '' ? [] : [`${unused}: without effect, because ${file} has the settings${ofExtra}`];
   return {
     ...parsed,
-    warnings: [
-      unused === '' ? [] : `${unused}: without effect, because ${file} has the settings`,
-      parsed.warnings,
-    ].flat(),
+    warnings: [...withOpenness(ofUnused, parsed.config), ...parsed.warnings],
     config: { ...parsed.config, configFile: resolve(file) },
   };
 }
@@ -76,7 +78,7 @@ async function readEnvironment(
   flags: KeyFlags,
   { skipsSasl = false, takesAnyId = false }: ReadOptions,
 ): Promise<Configuration> {
-  const settings = settingsOfEnvironment(process.env, flags);
+  const settings = readVariables(flags);
   const fallback = settings.some(({ key, place }) => key === 'server.1' && place === BY_DEFAULT) ? '1' : undefined;
   const idSources = (dataDir: string) => ({ ...idSourcesOf(dataDir), fallback, takesAnyId, isStrict: true });
   const parsed = await parse({ zooCfg: undefined, text: textOfSettings(settings), settings, idSources }, { skipsSasl });
@@ -113,7 +115,7 @@ async function parse(
     readDynamicConfig: (path: string) => decodeText(readBytes(path)),
   };
   const parsed = parseZooCfg(text, options, { propertyPlaces: places, settings, idSources, resolve });
-  return { ...parsed, warnings: [...warnings, ...parsed.warnings], heapFlags };
+  return { ...parsed, warnings: [...withOpenness(warnings, parsed.config), ...parsed.warnings], heapFlags };
 }
 
 const PATH_KEYS = /^data(Log)?Dir$|Store\.(location|keyLocation|passwordPath)$/;
@@ -123,12 +125,26 @@ function readSettings(file: string): Pick<Lines, 'text' | 'settings'> {
   const { text, settings: all } = read(file);
   const flag = all.find(({ key }) => key === 'relativeToConfig');
   if (flag !== undefined && !/^(true|false)$/i.test(flag.value)) throw badSetting(flag, 'must be true or false');
-  const pathOf = (value: string): string => (/^true$/i.test(flag?.value ?? '') ? resolve(dirname(file), value) : value);
+  const base = /^true$/i.test(flag?.value ?? '') ? dirname(file) : undefined;
+  const pathOf = (value: string): string => (base === undefined ? value : resolve(base, value));
   requireOneSpelling(text, file, pathOf);
   const settings = all
     .filter((each) => each !== flag)
+    .map((each) => withTypedFolder(each, base))
     .map((each) => (PATH_KEYS.test(each.key) && each.value !== '' ? { ...each, value: pathOf(each.value) } : each));
   return { text, settings };
+}
+
+const readVariables = (flags: KeyFlags): Setting[] =>
+  settingsOfEnvironment(process.env, flags).map((each) => withTypedFolder(each));
+
+/** @throws ConfigError */
+function withTypedFolder(setting: Setting, base?: string): Setting {
+  try {
+    return FOLDER_KEY.test(setting.key) ? { ...setting, value: toTypedPath(setting.value, base) } : setting;
+  } catch (error) {
+    throw badSetting(setting, toError(error).message);
+  }
 }
 
 function read(file: string): Pick<Lines, 'text' | 'settings'> {
@@ -181,7 +197,7 @@ function requireKnownPlainPort(zooCfg: string, { config, places }: ParsedZooCfg)
  */
 export function readFolders({ file, flags }: ConfigSource): Record<'dataDir' | 'dataLogDir', string> {
   if (file !== undefined && !existsSync(file)) throw new ConfigError(`Unable to find config file at ${file}`);
-  const settings = file === undefined ? settingsOfEnvironment(process.env, flags) : readSettings(file).settings;
+  const settings = file === undefined ? readVariables(flags) : readSettings(file).settings;
   const folderOf = (wanted: string): string | undefined => settings.find(({ key }) => key === wanted)?.value;
   const dataDir = folderOf('dataDir');
   if (!dataDir) throw new ConfigError(`Unable to determine dataDir from ${file ?? ENVIRONMENT}`);
@@ -190,7 +206,7 @@ export function readFolders({ file, flags }: ConfigSource): Record<'dataDir' | '
 
 /** In the data folder, or where ZOOPIDFILE says. */
 export const pidFileIn = (dataDir: string): PidFile =>
-  new PidFile(process.env.ZOOPIDFILE ?? join(dataDir, 'zookeeper_server.pid'));
+  new PidFile(toTypedPath(process.env.ZOOPIDFILE ?? '') || join(dataDir, 'zookeeper_server.pid'));
 
 /** Where a server in the background writes its run log: in ZOO_LOG_DIR, or in the working folder. */
-export const outputFile = (): string => join(process.env.ZOO_LOG_DIR ?? '.', 'zookeeper.out');
+export const outputFile = (): string => join(toTypedPath(process.env.ZOO_LOG_DIR ?? '.'), 'zookeeper.out');
