@@ -133,6 +133,7 @@ describe('recover, with the folder as its last word', () => {
 describe.skipIf(process.platform === 'win32')('a folder that is called file:./data', () => {
   it('is reached as ./file:./data', async () => {
     const { run, at } = await prepare();
+    fs.mkdirSync(at('file:./data'), { recursive: true });
     await withClient(at('file:./data'), (client) => client.create('/literal'));
     expect(await run('zktxnlog ./file:./data')).toContain('/literal');
     expect(await run('zktxnlog file:./data')).toMatch(/^0 (?!.*literal)/s);

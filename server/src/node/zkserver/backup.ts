@@ -73,7 +73,7 @@ async function backUpServer(to: string, login: string, keep: number, given: Conf
   const canNote = existsSync(dataDir) && tellServer(config, () => noteAttempt(dataDir));
   const series = new BackupSeries({ to, dataDir });
   const response = await requestSnapshot(config, readLogin(login));
-  // Named after the end of its data, a rescue neither passes for a newer backup, nor pushes one out each day.
+  // Named after the end of its data, a rescue doesn't pass for a newer backup. It takes no part in the rotation.
   const strandedAt = Date.parse(String(response.headers[STRANDED_HEADER]));
   const isRescue = !Number.isNaN(strandedAt);
   const wallMs = isRescue ? strandedAt : Date.now();
@@ -82,8 +82,11 @@ async function backUpServer(to: string, login: string, keep: number, given: Conf
   const name = await saveInto(series, download).finally(() => response.destroy());
   if (isRescue) {
     const time = new Date(wallMs).toISOString();
-    console.error(`warning: the server's files are gone, and it has not served since ${time}. This is its memory`);
-  } else if (canNote) tellServer(config, () => noteBackup(dataDir, wallMs));
+    return console.error(
+      `warning: the server's files are gone, and it has not served since ${time}. This is its memory`,
+    );
+  }
+  if (canNote) tellServer(config, () => noteBackup(dataDir, wallMs));
   series.rotate(name, keep);
 }
 
