@@ -172,6 +172,7 @@ it('setup names what cmd and PowerShell do not share', async () => {
 
 it('a POSIX shell expands nothing in what print-cmd prints', async () => {
   const flag = '--data-dir=$HOME/`id`/"a\\';
+  mkdirSync(flag.slice('--data-dir='.length), { recursive: true });
   const [words] = /"--data-dir.*(?= >> )/.exec(await zkserver('print-cmd', flag)) ?? [];
   expect(execFileSync('sh', ['-c', `printf %s ${words}`], { encoding: 'utf8' })).toBe(flag);
 });
