@@ -60,8 +60,13 @@ export function logicalLines(text: string): LogicalLine[] {
   const lines: LogicalLine[] = [];
   for (let at = 0; at < sources.length; at++) {
     const first = at;
-    let logical = bare(at);
-    while (!isComment(logical) && isContinued(logical)) logical = logical.slice(0, -1) + bare(++at);
+    let [logical, last] = ['', bare(at)];
+    // What is joined so far ends with an even number of backslashes, so the last line alone decides.
+    while ((logical !== '' || !isComment(last)) && isContinued(last)) {
+      logical += last.slice(0, -1);
+      last = bare(++at);
+    }
+    logical += last;
     lines.push({ logical, source: sources.slice(first, at + 1).join(''), line: first + 1 });
   }
   return lines;
@@ -69,7 +74,7 @@ export function logicalLines(text: string): LogicalLine[] {
 
 /** The key of a logical line. A malformed escape is no error here. */
 export const readKey = (logical: string): string =>
-  withoutEscapes(split(logical).key.replace(/\\+u(?![0-9a-fA-F]{4})/g, 'u'), 0).trim();
+  withoutEscapes(split(logical).key.replace(/(?<!\\)\\+u(?![0-9a-fA-F]{4})/g, 'u'), 0).trim();
 
 /**
  * The lines whose value has a backslash that was hardly meant as an escape, if the value is a path. Java's own writer
@@ -95,12 +100,12 @@ export const BACKSLASH_REMEDY = 'in a path, write / or \\\\ for each backslash';
 const isComment = (line: string): boolean => line.startsWith('#') || line.startsWith('!');
 
 /** `String.trim` of Java. */
-const trimmed = (text: string): string => text.replace(/^[\0- ]+|[\0- ]+$/g, '');
+const trimmed = (text: string): string => text.replace(/^[\0- ]+|(?<![\0- ])[\0- ]+$/g, '');
 
 const withoutIndent = (line: string): string => line.replace(/^[ \t\f]+/, '');
 
 /** Ends with an odd number of backslashes. */
-const isContinued = (line: string): boolean => (/\\+$/.exec(line)?.[0].length ?? 0) % 2 === 1;
+const isContinued = (line: string): boolean => (/(?<!\\)\\+$/.exec(line)?.[0].length ?? 0) % 2 === 1;
 
 /** The key ends before the first `=`, `:` or white space that no backslash escapes. */
 function split(logical: string): { key: string; value: string } {
