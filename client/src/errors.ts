@@ -129,7 +129,7 @@ export class NoWatcherError extends ZooKeeperError {
   override readonly code = 'NO_WATCHER';
 }
 
-/** A write would exceed a hard quota on the path, or a watch the server's memory limit for watches. */
+/** A write would exceed a hard quota on the path, or the servers' memory limit. Or a watch exceeds their limit for watches. */
 export class QuotaExceededError extends ZooKeeperError {
   override readonly name = 'QuotaExceededError';
   override readonly code = 'QUOTA_EXCEEDED';
@@ -382,7 +382,7 @@ const refusals = new Map<number, readonly [ErrorClass, string]>([
   [ErrorCode.NOT_READ_ONLY, [NotReadOnlyError, 'the server is read-only']],
   [ErrorCode.EPHEMERAL_ON_LOCAL_SESSION, [EphemeralOnLocalSessionError, 'a local session has no ephemerals']],
   [ErrorCode.NO_WATCHER, [NoWatcherError, 'no such watch']],
-  [ErrorCode.QUOTA_EXCEEDED, [QuotaExceededError, 'quota exceeded']],
+  [ErrorCode.QUOTA_EXCEEDED, [QuotaExceededError, "a hard quota, or the servers' memory, is full"]],
   [ErrorCode.RECONFIG_DISABLED, [ReconfigDisabledError, 'the servers do not allow reconfiguration']],
   [ErrorCode.RECONFIG_IN_PROGRESS, [ReconfigInProgressError, 'another reconfiguration is under way']],
   [ErrorCode.NEW_CONFIG_NO_QUORUM, [NewConfigNoQuorumError, 'the new configuration has no quorum']],

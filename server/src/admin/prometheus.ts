@@ -62,12 +62,9 @@ export function labelledGauge(name: string, label: string, values: Iterable<read
 const labelValue = (key: string): string =>
   printable(key.replace(/\\(?=u[\da-f]{4})/g, '\\u005c')).replace(/["\\]/g, '\\$&');
 
-/** What a znode takes in memory beside its name and data. */
-const ZNODE_BYTES = 200;
-
 /** How near the volumes and the memory are to their limits, and the last backup. `mntr` keeps to Apache's names, and lacks these. */
 function roomMetrics({ config, machine, database: { tree } }: ServerView, volumes: VolumeFigures): Metric[] {
-  const gauges: Record<string, number> = { tree_memory_bytes: tree.approximateDataSize + tree.nodeCount * ZNODE_BYTES };
+  const gauges: Record<string, number> = { tree_memory_bytes: tree.memoryBytes };
   const limit = config.memoryBytesMax ?? machine.memoryBytes?.();
   if (limit) gauges.memory_limit_bytes = limit;
   for (const [name, space] of Object.entries({ data_dir: volumes.dataDir, data_log_dir: volumes.dataLogDir })) {

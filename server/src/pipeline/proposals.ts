@@ -19,6 +19,7 @@ import { Fifo } from '../fifo.ts';
 import { assert } from '../invariant.ts';
 import type { Clock, RunLog } from '../ports.ts';
 import type { QuorumDriver } from '../quorum/quorum-driver.ts';
+import { MemoryGuard } from '../request/memory-guard.ts';
 import { type Outlook, TxnTooLargeError } from '../request/outlook.ts';
 import { OutstandingChanges } from '../request/outstanding-changes.ts';
 import { prepare } from '../request/prepare.ts';
@@ -70,10 +71,13 @@ export class Proposals<R extends Request> implements Writes<R> {
 
   constructor(options: ProposalsOptions) {
     this.#options = options;
-    this.#changes = new OutstandingChanges(options.database.tree);
+    this.#changes = new OutstandingChanges(options.database);
     const { config: rules, database, sessions, txnBytesMax, reconfigure } = options;
-    const { quotas } = database;
-    this.#outlook = { changes: this.#changes, quotas, rules, txnBytesMax, reconfigure, isOpen: sessions.isOpen };
+    const { tree, quotas } = database;
+    const [changes, limitBytes] = [this.#changes, rules.memoryBytesMax];
+    const onRefused = (line: string): void => options.refusals.refused('memoryBytesMax', line, options.clock.now());
+    const memory = limitBytes === undefined ? undefined : new MemoryGuard({ limitBytes, tree, changes, onRefused });
+    this.#outlook = { changes, quotas, memory, rules, txnBytesMax, reconfigure, isOpen: sessions.isOpen };
     this.#localOutlook = { ...this.#outlook, isOpen: () => true };
   }
 

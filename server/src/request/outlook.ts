@@ -11,6 +11,7 @@ import { CONFIG_PATH } from '../tree/data-tree.ts';
 import { isAllowed, type Principal } from '../tree/permissions.ts';
 import { type Quotas, quotaGuardOf } from '../tree/quota.ts';
 import { ZnodePath } from '../tree/znode-path.ts';
+import type { MemoryGuard } from './memory-guard.ts';
 import type { OutstandingChanges, ZnodeOutlook } from './outstanding-changes.ts';
 import type { Request } from './request.ts';
 
@@ -18,6 +19,8 @@ import type { Request } from './request.ts';
 export interface Outlook {
   readonly changes: OutstandingChanges;
   readonly quotas: Quotas;
+  /** Undefined if no memory limit is known. */
+  readonly memory?: MemoryGuard | undefined;
   readonly rules: WriteRules;
   /** A larger transaction is refused: see {@link TxnTooLargeError}. */
   readonly txnBytesMax: number;

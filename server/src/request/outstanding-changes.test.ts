@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { OPEN_ACL, toSessionId, toZxid } from 'zookeeper-protocol-ts';
 import { DataTree } from '../tree/data-tree.ts';
+import { Quotas } from '../tree/quota.ts';
 import { ZnodePath } from '../tree/znode-path.ts';
 import { created, OutstandingChanges, POSITION_MASK } from './outstanding-changes.ts';
 
@@ -15,7 +16,7 @@ beforeEach(() => {
   tree.create({ path: '/a', data: null, acl: OPEN_ACL, owner: 0n, parentCversion: 1, zxid: z(1), time: 0 });
   tree.create({ path: '/e', data: null, acl: OPEN_ACL, owner, parentCversion: 2, zxid: z(2), time: 0 });
   // The positions wrap after the first change.
-  changes = new OutstandingChanges(tree, POSITION_MASK);
+  changes = new OutstandingChanges({ tree, quotas: new Quotas(tree) }, POSITION_MASK);
 });
 
 describe('the tree as it will be', () => {

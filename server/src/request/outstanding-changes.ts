@@ -1,8 +1,11 @@
 import type { Acl, SessionId } from 'zookeeper-protocol-ts';
+import type { Database } from '../database.ts';
 import { Fifo } from '../fifo.ts';
-import type { DataTree } from '../tree/data-tree.ts';
+import { aclBytesOf } from '../tree/acl-table.ts';
+import { type DataTree, ZNODE_BYTES } from '../tree/data-tree.ts';
 import { isEphemeralOwner } from '../tree/owner.ts';
 import { PathIndex } from '../tree/path-index.ts';
+import type { Quotas, Usage } from '../tree/quota.ts';
 import type { Znode } from '../tree/znode.ts';
 import type { ZnodePath } from '../tree/znode-path.ts';
 
@@ -22,9 +25,18 @@ export interface ZnodeOutlook {
   readonly dataLength: number;
 }
 
+/** What one change adds. Each number may be negative. */
+export interface Growth extends Usage {
+  readonly memoryBytes: number;
+  /** The path of the quota that counts it. */
+  readonly limited: string | undefined;
+}
+
 /** A znode's state after one proposal. */
-interface ProposedOutlook {
+export interface ProposedOutlook {
   readonly outlook: ZnodeOutlook;
+  /** Undefined if only its children have changed. */
+  readonly growth: Growth | undefined;
   /** The position of the entry of the same path that this one hides, for a rollback. */
   readonly hides: number | undefined;
   isHidden: boolean;
@@ -33,10 +45,14 @@ interface ProposedOutlook {
 /**
  * Layers the changes of unapplied proposals over the tree (Apache ZooKeeper's `outstandingChanges`).
  *
- * Invariant: the index has exactly the entries of the queue that no later one hides.
+ * Invariants: the index has exactly the entries of the queue that no later one hides. The sums of usage and memory are
+ * those of all its entries.
  */
 export class OutstandingChanges {
   readonly #tree: DataTree;
+  readonly #quotas: Quotas;
+  readonly #usage = new Map<string, Usage>();
+  #memoryBytes = 0;
   /** The unapplied entries, in proposal order. */
   readonly #queue = new Fifo<ProposedOutlook>();
   readonly #latest = new PathIndex<number>({
@@ -47,9 +63,20 @@ export class OutstandingChanges {
   #first: number;
 
   /** @param first for tests: the first position */
-  constructor(tree: DataTree, first = 0) {
+  constructor({ tree, quotas }: Pick<Database, 'tree' | 'quotas'>, first = 0) {
     this.#tree = tree;
+    this.#quotas = quotas;
     this.#first = first;
+  }
+
+  /** What the changes add to each quota, by its limited path. */
+  get usage(): ReadonlyMap<string, Usage> {
+    return this.#usage;
+  }
+
+  /** About the memory that the tree will take. */
+  get memoryBytes(): number {
+    return this.#tree.memoryBytes + this.#memoryBytes;
   }
 
   /** Returns the znode's future state, or undefined if it won't exist. The outlook keeps the path: don't move it. */
@@ -74,14 +101,26 @@ export class OutstandingChanges {
     };
   }
 
-  put(outlook: ZnodeOutlook): void {
+  /** Like {@link put}, for a change of the znode itself. @param former undefined for a new znode */
+  replace(former: ZnodeOutlook | undefined, outlook: ZnodeOutlook): void {
+    const next = outlook.exists ? outlook : undefined;
+    this.put(outlook, {
+      count: Number(next !== undefined) - Number(former !== undefined),
+      bytes: (next?.dataLength ?? 0) - (former?.dataLength ?? 0),
+      memoryBytes: memoryBytesOf(next) - memoryBytesOf(former),
+      limited: this.#quotas.isEmpty ? undefined : this.#quotas.nearest(outlook.path.toString()),
+    });
+  }
+
+  put(outlook: ZnodeOutlook, growth?: Growth): void {
+    this.#count(growth, 1);
     const hides = this.#latest.get(outlook.path);
     if (hides !== undefined) {
       this.#at(hides).isHidden = true;
       this.#latest.delete(outlook.path, hides);
     }
     const position = this.mark();
-    this.#queue.push({ outlook, hides, isHidden: false });
+    this.#queue.push({ outlook, growth, hides, isHidden: false });
     this.#latest.add(outlook.path, position);
   }
 
@@ -111,10 +150,17 @@ export class OutstandingChanges {
     return (this.#first + this.#queue.length) & POSITION_MASK;
   }
 
+  /** The changes since `mark`, oldest first. None of them may have been applied. */
+  *since(mark: number): Generator<ProposedOutlook> {
+    for (let position = mark; position !== this.mark(); position = (position + 1) & POSITION_MASK)
+      yield this.#at(position);
+  }
+
   /** Undoes all changes since `mark`. Nothing may have been applied since then. */
   rollBack(mark: number): void {
     while (this.mark() !== mark) {
-      const { outlook, hides } = this.#queue.at(this.#queue.length - 1);
+      const { outlook, growth, hides } = this.#queue.at(this.#queue.length - 1);
+      this.#count(growth, -1);
       this.#queue.cut(this.#queue.length - 1);
       this.#latest.delete(outlook.path, this.mark());
       if (hides === undefined) continue;
@@ -126,10 +172,21 @@ export class OutstandingChanges {
   /** The changes before `mark` are in the tree now. */
   applied(mark: number): void {
     for (; this.#first !== mark; this.#first = (this.#first + 1) & POSITION_MASK) {
-      const { outlook, isHidden } = this.#queue.at(0);
+      const { outlook, growth, isHidden } = this.#queue.at(0);
+      this.#count(growth, -1);
       if (!isHidden) this.#latest.delete(outlook.path, this.#first);
       this.#queue.shift();
     }
+  }
+
+  #count(growth: Growth | undefined, sign: 1 | -1): void {
+    if (growth === undefined) return;
+    this.#memoryBytes += sign * growth.memoryBytes;
+    if (growth.limited === undefined) return;
+    const sum = this.#usage.get(growth.limited);
+    const [count, bytes] = [(sum?.count ?? 0) + sign * growth.count, (sum?.bytes ?? 0) + sign * growth.bytes];
+    if (count === 0 && bytes === 0) this.#usage.delete(growth.limited);
+    else this.#usage.set(growth.limited, { count, bytes });
   }
 
   #at(position: number): ProposedOutlook {
@@ -138,6 +195,9 @@ export class OutstandingChanges {
 }
 
 export const POSITION_MASK = 0x3fff_ffff;
+
+const memoryBytesOf = (znode: ZnodeOutlook | undefined): number =>
+  znode === undefined ? 0 : ZNODE_BYTES + znode.path.range.length + znode.dataLength + aclBytesOf(znode.acl);
 
 /** The outlook of a new znode. */
 export const created = (

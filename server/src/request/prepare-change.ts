@@ -33,12 +33,12 @@ export function prepareSetData(
   const dataLength = data.length;
   if (!quotas.isEmpty) {
     const added = { bytes: dataLength - node.dataLength, count: 0 };
-    const verdict = quotas.check(path.toString(), added, { enforced: rules.enforceQuota });
+    const verdict = quotas.check(path.toString(), added, { enforced: rules.enforceQuota, pending: changes.usage });
     if (verdict !== ErrorCode.OK) return { refused: verdict };
   }
   if (version !== ANY_VERSION && version !== node.version) return { refused: ErrorCode.BAD_VERSION };
   const next = (node.version + 1) | 0;
-  changes.put(changed(node, { version: next, dataLength }));
+  changes.replace(node, changed(node, { version: next, dataLength }));
   path.range.write(txn);
   data.write(txn);
   txn.writeInt(next);
@@ -61,7 +61,7 @@ export function prepareSetAcl(
   if (version !== ANY_VERSION && version !== node.aversion) return { refused: ErrorCode.BAD_VERSION };
   const fixed = expandAcl(valid, principalOf(request).identities);
   const next = (node.aversion + 1) | 0;
-  changes.put(changed(node, { acl: fixed, aversion: next }));
+  changes.replace(node, changed(node, { acl: fixed, aversion: next }));
   return { type: OpCode.setACL, path, acl: fixed, version: next };
 }
 

@@ -50,7 +50,8 @@ export function prepareCreate(
   if (isEphemeralOutlook(parent)) return { refused: ErrorCode.NO_CHILDREN_FOR_EPHEMERALS };
   const bytes = data.length;
   if (!quotas.isEmpty) {
-    const verdict = quotas.check(path.toString(), { bytes, count: 1 }, { enforced: rules.enforceQuota });
+    const added = { bytes, count: 1 };
+    const verdict = quotas.check(path.toString(), added, { enforced: rules.enforceQuota, pending: changes.usage });
     if (verdict !== ErrorCode.OK) return { refused: verdict };
   }
 
@@ -58,7 +59,10 @@ export function prepareCreate(
   const parentCversion = (parent.cversion + 1) | 0;
   const ephemeral = isEphemeral(flags) && type !== OpCode.createContainer;
   changes.put(changed(parent, { cversion: parentCversion, numChildren: parent.numChildren + 1 }));
-  changes.put(created(path, { owner: ownerOf(request, type, ephemeral, ttlMs), acl, dataLength: bytes }));
+  changes.replace(
+    undefined,
+    created(path, { owner: ownerOf(request, type, ephemeral, ttlMs), acl, dataLength: bytes }),
+  );
   path.range.write(txn);
   data.write(txn);
   writeAcl(txn, acl);

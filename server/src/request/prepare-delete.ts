@@ -96,5 +96,5 @@ function putAllDeleted(paths: readonly string[], changes: OutstandingChanges): v
 
 export function putDeleted(parent: ZnodeOutlook, node: ZnodeOutlook, changes: OutstandingChanges): void {
   changes.put(changed(parent, { numChildren: parent.numChildren - 1 }));
-  changes.put(changed(node, { exists: false }));
+  changes.replace(node, changed(node, { exists: false }));
 }

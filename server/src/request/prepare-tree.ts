@@ -80,7 +80,7 @@ export function prepareTree(
     if (parent !== undefined) {
       changes.put(changed(parent, { cversion: parentCversion, numChildren: parent.numChildren + 1 }));
     }
-    changes.put(created(ZnodePath.of(path), { owner, acl, dataLength: data?.length ?? 0 }));
+    changes.replace(undefined, created(ZnodePath.of(path), { owner, acl, dataLength: data?.length ?? 0 }));
     const ttlMs = ttlOf(owner);
     const added = { path, data, acl, parentCversion };
     if (ttlMs !== undefined) return { type: OpCode.createTTL, ...added, ttlMs };
@@ -94,7 +94,7 @@ export function prepareTree(
     if (outlook === undefined) return;
     const hasData = node === undefined || (tree.version(node) === outlook.version && isEqual(tree.data(node), data));
     if (outlook.version !== version || !hasData) {
-      changes.put(changed(outlook, { version, dataLength: data?.length ?? 0 }));
+      changes.replace(outlook, changed(outlook, { version, dataLength: data?.length ?? 0 }));
       yield { type: OpCode.setData, path, data, version };
     }
     if (outlook.aversion !== aversion || outlook.acl !== acl) {

@@ -49,7 +49,7 @@ beforeEach(() => {
   rules = { extendedTypesEnabled: false, enforceQuota: false, reconfigEnabled: false };
   proposed.splice(0);
   database = new Database();
-  changes = new OutstandingChanges(database.tree);
+  changes = new OutstandingChanges(database);
   zxid = 0n;
 });
 

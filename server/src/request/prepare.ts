@@ -10,6 +10,7 @@ import {
 } from 'zookeeper-protocol-ts';
 import { copyOf } from '../byte-range.ts';
 import { type Outlook, type Prepared, type Refusal, TxnTooLargeError, written } from './outlook.ts';
+import type { ProposedOutlook } from './outstanding-changes.ts';
 import { prepareCheck, prepareSetAcl, prepareSetData } from './prepare-change.ts';
 import { prepareCreate } from './prepare-create.ts';
 import { prepareCloseSession, prepareDelete, prepareDeleteContainer } from './prepare-delete.ts';
@@ -27,13 +28,19 @@ import { WriteFields } from './write-fields.ts';
 export function prepare(request: Request, outlook: Outlook, txn: JuteWriter): TxnBody['type'] {
   const mark = outlook.changes.mark();
   const start = txn.length;
-  const outcome = prepareChecked(request, outlook, txn);
+  let outcome = prepareChecked(request, outlook, txn);
+  // A multi has asked already, because its answer names the part. The server's own writes only delete.
+  const mayGrow = typeof outcome === 'number' && outcome !== OpCode.multi && request.origin !== undefined;
+  if (mayGrow && outlook.memory?.check(request.sessionId, mark) !== undefined) outcome = NO_ROOM;
+  if (request.type === OpCode.closeSession) outlook.memory?.onSessionClosed(request.sessionId);
   if (typeof outcome === 'number') return outcome;
   outlook.changes.rollBack(mark);
   txn.rewind(start);
   txn.writeInt(outcome.refused);
   return OpCode.error;
 }
+
+const NO_ROOM: Refusal = { refused: ErrorCode.QUOTA_EXCEEDED };
 
 function prepareChecked(request: Request, outlook: Outlook, txn: JuteWriter): Prepared {
   const { type, body } = request;
@@ -80,9 +87,16 @@ const refuseUnknown = ({ sessionId }: Request, { isOpen }: Outlook): Refusal => 
 /**
  * Prepares a multi. Each part sees the changes of the parts before it. If a part fails, the transaction keeps the
  * earlier parts and has errors for the rest, as in Apache ZooKeeper's log. Applying such a transaction changes nothing.
+ * @param lacksRoom the path for which a first attempt has found no memory. Only the whole multi shows that
  * @throws TxnTooLargeError as early as possible, because a part of 50 bytes may expand to kilobytes
  */
-function prepareMulti(request: Request, parts: readonly MultiOperation[], outlook: Outlook, txn: JuteWriter): Prepared {
+function prepareMulti(
+  request: Request,
+  parts: readonly MultiOperation[],
+  outlook: Outlook,
+  txn: JuteWriter,
+  lacksRoom?: string,
+): Prepared {
   if (parts.some(hasUnknownMode)) throw new MarshallingError('a multi holds a create of an unknown mode');
   const mark = outlook.changes.mark();
   const start = txn.length;
@@ -92,18 +106,29 @@ function prepareMulti(request: Request, parts: readonly MultiOperation[], outloo
     const typeAt = txn.length;
     txn.writeInt(OpCode.error);
     const frame = txn.startFrame();
-    const outcome: Prepared = failed
+    const [partMark, partStart] = [outlook.changes.mark(), txn.length];
+    let outcome: Prepared = failed
       ? { refused: ErrorCode.RUNTIME_INCONSISTENCY }
       : preparePart(request, part, outlook, txn);
+    if (lacksRoom !== undefined && outlook.changes.since(partMark).some((change) => grows(change, lacksRoom))) {
+      txn.rewind(partStart);
+      outcome = NO_ROOM;
+    }
     if (typeof outcome === 'number') txn.patchInt(typeAt, outcome);
     else txn.writeInt(outcome.refused);
     failed ||= typeof outcome !== 'number';
     txn.endFrame(frame);
     if (txn.length - start > outlook.txnBytesMax) throw new TxnTooLargeError();
   }
-  if (failed) outlook.changes.rollBack(mark);
-  return OpCode.multi;
+  const path = failed ? undefined : outlook.memory?.check(request.sessionId, mark);
+  if (failed || path !== undefined) outlook.changes.rollBack(mark);
+  if (path === undefined) return OpCode.multi;
+  txn.rewind(start);
+  return prepareMulti(request, parts, outlook, txn, path);
 }
+
+const grows = ({ outlook, growth }: ProposedOutlook, path: string): boolean =>
+  growth !== undefined && growth.memoryBytes > 0 && outlook.path.toString() === path;
 
 /** An unknown mode rejects the whole multi unchecked. In createTTL it fails only that part. */
 const hasUnknownMode = ({ type, request }: MultiOperation): boolean =>

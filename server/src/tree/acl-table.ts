@@ -12,6 +12,7 @@ export class AclTable {
   readonly #entries = new Map<number, Entry>();
   readonly #ids = new Map<string, number>();
   #lastId = 0;
+  #bytes = 0;
   /** The creates of one connection often share one list. */
   #last: { readonly acl: readonly Acl[]; readonly key: string } | undefined;
   /** True until {@link purgeUnused}. Unused ACLs are kept meanwhile, because later znodes may refer to them. */
@@ -25,8 +26,14 @@ export class AclTable {
       // Checks recognize the open ACL by its identity.
       this.#entries.set(id, { acl: key === OPEN_ACL_KEY ? OPEN_ACL : acl, key, users: 0 });
       this.#ids.set(key, id);
+      this.#bytes += aclBytesOf(acl);
       if (id > this.#lastId) this.#lastId = id;
     }
+  }
+
+  /** About the memory that all ACLs take. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   /** Returns the id of an ACL and increments its reference count. */
@@ -42,6 +49,7 @@ export class AclTable {
     const id = ++this.#lastId;
     this.#entries.set(id, { acl, key, users: 1 });
     this.#ids.set(key, id);
+    this.#bytes += aclBytesOf(acl);
     return id;
   }
 
@@ -98,6 +106,7 @@ export class AclTable {
 
   #remove(id: number, entry: Entry): void {
     this.#entries.delete(id);
+    this.#bytes -= aclBytesOf(entry.acl);
     // Two ids of a foreign snapshot may have the same list; the later one owns the key.
     if (this.#ids.get(entry.key) === id) this.#ids.delete(entry.key);
   }
@@ -105,6 +114,12 @@ export class AclTable {
 
 /** The id of {@link OPEN_ACL} when no list was given. */
 export const OPEN_ACL_ID = -1;
+
+/** About the memory that an ACL takes in the table: its objects, and its text twice. The usual open one counts as nothing. */
+export function aclBytesOf(acl: readonly Acl[]): number {
+  if (acl.length === 1 && acl[0]?.id.scheme === 'world') return 0;
+  return acl.reduce((sum, { id }) => sum + 100 + 2 * (id.id?.length ?? 0), 0);
+}
 
 interface Entry {
   readonly acl: readonly Acl[];

@@ -88,6 +88,11 @@ export class DataTree {
     return this.#approximateBytes;
   }
 
+  /** About the memory that the tree takes: `tree_memory_bytes`. */
+  get memoryBytes(): number {
+    return this.#approximateBytes + this.nodeCount * ZNODE_BYTES + this.#acls.bytes;
+  }
+
   /** The digest of the tree as it is now, unsigned 64 bits, see {@link TreeDigest}. */
   get digest(): bigint {
     return this.#digest.sum;
@@ -327,6 +332,10 @@ export class DataTree {
     // Apache ZooKeeper with server id 255 and under five hours of machine uptime creates session ids that look like TTL
     // owners.
     return [...this.#ttlZnodes].filter((node) => this.owner(node) === session).map((node) => this.pathOf(node));
+  }
+
+  ephemeralCountOf(session: SessionId): number {
+    return this.#ephemerals.get(session)?.size ?? 0;
   }
 
   sessionsWithEphemerals(): IterableIterator<SessionId> {
@@ -630,3 +639,6 @@ const INCREMENT = -1;
 
 /** Shared by all znodes with empty data. */
 const NO_BYTES = ByteRange.of(new Uint8Array(0));
+
+/** What a znode takes in memory beside its name, data and ACL. */
+export const ZNODE_BYTES = 200;

@@ -46,18 +46,22 @@ export class Quotas {
   }
 
   /**
-   * Checks a write. Returns `OK`, QUOTA_EXCEEDED, or MARSHALLING_ERROR if the limits are unreadable. Usage counts only
-   * applied transactions. Concurrent writes and the parts of a multi can therefore exceed a limit together, as in
-   * Apache ZooKeeper.
+   * Checks a write. Returns `OK`, QUOTA_EXCEEDED, or MARSHALLING_ERROR if the limits are unreadable.
    * @param enforced whether hard limits refuse (`enforceQuota`)
+   * @param pending by limited path: what the writes before this one add, as far as they are not applied yet
    */
-  check(path: string, { bytes, count }: Usage, { enforced }: { enforced: boolean }): ErrorCode {
-    const limited = this.#nearest(path);
+  check(
+    path: string,
+    { bytes, count }: Usage,
+    { enforced, pending }: { enforced: boolean; pending?: ReadonlyMap<string, Usage> },
+  ): ErrorCode {
+    const limited = this.nearest(path);
     if (limited === undefined) return ErrorCode.OK;
     const { limits, usage } = this.#parse(limited);
     if (limits === undefined) return enforced ? ErrorCode.MARSHALLING_ERROR : ErrorCode.OK;
     if (usage === undefined) return ErrorCode.OK;
-    const excesses = [excessOf('count', usage, limits, count), excessOf('bytes', usage, limits, bytes)];
+    const used = (what: keyof Usage): number => numberIn(usage, what) + (pending?.get(limited)?.[what] ?? 0);
+    const excesses = [excessOf('count', used('count'), limits, count), excessOf('bytes', used('bytes'), limits, bytes)];
     const excess = excesses[0] ?? excesses[1];
     if (excess === undefined) this.#over.delete(limited);
     else if (this.#over.get(limited) !== excess.limit) {
@@ -108,13 +112,13 @@ export class Quotas {
   }
 
   /** The quota that counts for a path. None is kept for the root. */
-  #nearest(path: string): string | undefined {
+  nearest(path: string): string | undefined {
     return this.#limited.has(path) ? path : this.#filter.candidatesAbove(path).find((at) => this.#limited.has(at));
   }
 
   #use(path: string, { bytes, count }: Usage): void {
     if (path.startsWith(ROOT_OF_QUOTAS)) this.#parsed.clear();
-    const limited = this.#nearest(path);
+    const limited = this.nearest(path);
     if (limited === undefined) return;
     const quota = this.#parse(limited);
     const { usage, stats } = quota;
@@ -207,7 +211,7 @@ interface Excess {
 /** The limit that a write would exceed. The hard limit overrides the soft one; without either there is no limit. */
 function excessOf(
   what: 'count' | 'bytes',
-  usage: ReadonlyMap<string, number>,
+  used: number,
   limits: ReadonlyMap<string, number>,
   added: number,
 ): Excess | undefined {
@@ -215,7 +219,7 @@ function excessOf(
   const hard = numberIn(limits, what === 'count' ? 'countHardLimit' : 'byteHardLimit');
   const isHard = hard > NO_NUMBER;
   const limit = isHard ? hard : numberIn(limits, what);
-  const next = numberIn(usage, what) + added;
+  const next = used + added;
   if (limit <= NO_NUMBER || next <= limit) return undefined;
   const name = `${isHard ? 'hard' : 'soft'}${what === 'count' ? 'Count' : 'Byte'}Limit`;
   return { isHard, usage: `${what}=${next}`, limit: `${name}=${limit}` };

@@ -47,7 +47,7 @@ type Write = typeof write extends fc.Arbitrary<infer T> ? T : never;
 
 class Leader {
   readonly database = new Database();
-  readonly #changes = new OutstandingChanges(this.database.tree);
+  readonly #changes = new OutstandingChanges(this.database);
   readonly #waiting: { readonly zxid: number; readonly body: TxnBody; readonly mark: number }[] = [];
   #zxid = 0;
 

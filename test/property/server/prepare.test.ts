@@ -141,7 +141,7 @@ describe('what the leader makes of requests', () => {
       fc.property(fc.array(fc.record({ one: asked, lag }), { minLength: 10, maxLength: 60 }), (requests) => {
         const model = new Model();
         const database = new Database();
-        const changes = new OutstandingChanges(database.tree);
+        const changes = new OutstandingChanges(database);
         const waiting: (Txn & { mark: number })[] = [];
         const applyAllBut = (count: number) => {
           while (waiting.length > count) {
