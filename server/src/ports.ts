@@ -116,6 +116,8 @@ export interface Stream {
   /** Stops `onBytes` until `resume`. */
   pause(): void;
   resume(): void;
+  /** @internal Keeps the stream open for an answer, also if the peer ends its own direction. */
+  outlastPeer?(): void;
   /** Sends what was written, then ends the stream in both directions. */
   close(): void;
   /** Ends it at once, dropping what was not sent. */
@@ -162,6 +164,24 @@ export interface Disk {
   usedBy?(name: string): number | undefined;
   /** @internal Whether the folder is no longer at its path, or shows no file of this name. */
   isGone?(name?: string): boolean;
+  /** @internal For a disk whose synchronous calls would block the event loop while its volume hangs. */
+  readonly background?: BackgroundDisk | undefined;
+}
+
+/** @internal Called with the result, or with the error. */
+export type Answered<T> = (outcome: { readonly result: T } | { readonly error: Error }) => void;
+
+/** @internal What a purge reads of a folder. Only the first and the last bytes of snapshots can be read. */
+export interface Listing extends Pick<Disk, 'list' | 'usedBy'> {
+  open(name: string, use: 'read'): Pick<DiskFile, 'size' | 'readAt' | 'close'>;
+}
+
+/** @internal The calls of a {@link Disk} that a running server makes beside its log, without waiting for the volume. */
+export interface BackgroundDisk {
+  space(done: Answered<Space | undefined>): void;
+  list(done: Answered<Listing>): void;
+  /** Opens an empty file for writing. */
+  create(name: string, done: Answered<DiskFile>): void;
 }
 
 /**
@@ -247,8 +267,10 @@ export interface Machine {
   memoryBytes?(): number;
   /** The space of a folder's volume; undefined if it is unknown. A running server doesn't ask, because it may block. */
   spaceOf?(folder: string): Space | undefined;
-  /** Bytes of the files directly in a folder; 0 for a missing one. */
+  /** Bytes of the files directly in a folder; 0 for a missing one. It must not wait for the volume. */
   folderBytes(folder: string): number;
+  /** @internal Brings `folderBytes` up to date. Calls `done` soon even if a volume hangs, whose last figure then stays. */
+  measureFolders?(folders: readonly string[], done: () => void): void;
   /** A wall-clock time as Apache ZooKeeper writes it: `Mon Nov 23 03:35:05 UTC 2026`. */
   formatTime(wallTime: Millis): string;
 }

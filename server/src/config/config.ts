@@ -56,7 +56,7 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
   readonly dataLogDir: string;
   /** 0 takes a free port; -1: there is none, and no client can connect. */
   readonly clientPort: number;
-  /** A host name or an address; all addresses by default. */
+  /** A host name or an address. Default: all addresses, but see `ZooKeeperServerOptions`. */
   readonly clientPortAddress: string;
   /**
    * Connections that the system keeps until they are accepted (`clientPortListenBacklog`); -1 leaves it to the system.
@@ -112,7 +112,7 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
   readonly sessionsMax: number;
   /**
    * The memory that the server should stay below, in bytes. It shrinks caches, and the defaults of the five limits
-   * below. The tree must fit beside them. Not a ZooKeeper setting. Default: no limit.
+   * below. Near it, writes that grow the tree are refused. Not a ZooKeeper setting. Default: no limit.
    */
   readonly memoryBytesMax?: number | undefined;
   /**
@@ -173,9 +173,10 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
   readonly snapshotRetainCount: number;
   /**
    * How often old snapshots and logs are purged (`autopurge.purgeInterval`, in hours); 0: never. On a volume that
-   * fills, snapshots and purges come sooner. Default: 0.
+   * fills, snapshots and purges come sooner. Default: undefined, which purges every hour, but keeps the files that the
+   * first start has found until a write needs their room.
    */
-  readonly purgeIntervalMs: Millis;
+  readonly purgeIntervalMs: Millis | undefined;
   /** Assume that logs without a snapshot are the whole history (`snapshot.trust.empty`). Default: false. */
   readonly trustEmptySnapshot: boolean;
   /** Write the digest of the tree into snapshots, and compare it at the start (`digest.enabled`). Default: true. */
@@ -190,8 +191,8 @@ export interface ServerConfig extends AuthenticationConfig, TlsConfig {
    */
   readonly containersPerMinuteMax: number;
   /**
-   * A container that never had a child is deleted this long after its last change
-   * (`znode.container.maxNeverUsedIntervalMs`); 0 for never. Default: 0.
+   * A container that never had a child, and has no data, is deleted this long after its last change
+   * (`znode.container.maxNeverUsedIntervalMs`); 0 for never. Default: 300 000.
    */
   readonly containerNeverUsedMsMax: Millis;
   /** Whether znodes may have a time to live. Default: false. */
@@ -395,13 +396,13 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
     snapshotLogBytes: 'snapshotLogBytes' in options ? options.snapshotLogBytes : 4096 * MIB,
     snapshotCompression: options.snapshotCompression ?? 'none',
     snapshotRetainCount: options.snapshotRetainCount ?? 3,
-    purgeIntervalMs: options.purgeIntervalMs ?? 0,
+    purgeIntervalMs: options.purgeIntervalMs,
     trustEmptySnapshot: options.trustEmptySnapshot ?? false,
     digestEnabled: options.digestEnabled ?? true,
     serializeLastZxid: options.serializeLastZxid ?? true,
     containerCheckIntervalMs: options.containerCheckIntervalMs ?? CONTAINER_CHECK_INTERVAL_MS,
     containersPerMinuteMax: options.containersPerMinuteMax ?? Number.POSITIVE_INFINITY,
-    containerNeverUsedMsMax: options.containerNeverUsedMsMax ?? 0,
+    containerNeverUsedMsMax: options.containerNeverUsedMsMax ?? 300_000,
     extendedTypesEnabled: options.extendedTypesEnabled ?? false,
     enforceQuota: options.enforceQuota ?? false,
     reconfigEnabled: options.reconfigEnabled ?? false,
@@ -474,7 +475,7 @@ export function completeConfig(options: ServerConfigOptions): ServerConfig {
   requireWithin('snapCount', config.snapCount, 2, INT_MAX);
   requireWithin('commitLogCount', config.commitLogCount, 1, INT_MAX);
   requireWithin('snapshotRetainCount', config.snapshotRetainCount, 1, INT_MAX);
-  requireWithin('purgeIntervalMs', config.purgeIntervalMs, 0, Number.MAX_SAFE_INTEGER);
+  requireWithin('purgeIntervalMs', config.purgeIntervalMs ?? 0, 0, Number.MAX_SAFE_INTEGER);
   requireWithin('syncWarningMs', config.syncWarningMs, 0, Number.MAX_SAFE_INTEGER);
   requireWithin('logFileBytesMax', config.logFileBytesMax ?? 1, 1, Number.MAX_SAFE_INTEGER);
   requireWithin('snapshotLogBytes', config.snapshotLogBytes ?? 2, 2, Number.MAX_SAFE_INTEGER);

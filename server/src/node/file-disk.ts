@@ -1,9 +1,11 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { patiently } from 'zookeeper-protocol-ts/folder/internal';
 import { codeOf, toError } from 'zookeeper-protocol-ts/internal';
-import type { Disk, DiskFile, Done, Space } from '../ports.ts';
+import type { BackgroundDisk, Disk, DiskFile, Done, Space } from '../ports.ts';
 import { StorageError } from '../storage/storage-error.ts';
+import { BackgroundFolder, toSpace } from './background-folder.ts';
 import { DATA_FILE_MODE, DATA_FOLDER_MODE } from './file-modes.ts';
 import { WatchedPath } from './health/watched-path.ts';
 import { isRegularFile } from './lock/pid-file.ts';
@@ -31,11 +33,13 @@ export interface FileCalls {
 
 /**
  * The {@link Disk} of a real machine: a folder of the file system. Syncs, truncations and large writes run on Node's
- * thread pool; small writes, and what only happens at start-up, are synchronous. On success Deno calls back with
+ * thread pool; small writes to the log, and what only happens at start-up, are synchronous. On success Deno calls back with
  * undefined, not null.
  */
 export class FileDisk implements Disk {
   readonly name: string;
+  /** @internal Undefined for other calls than Node's, whose user keeps out of the pool. */
+  readonly background: BackgroundDisk | undefined;
   readonly #watched: WatchedPath;
   /** Open from the first call of {@link isGone} to {@link close}. */
   #descriptor: number | undefined;
@@ -59,6 +63,7 @@ export class FileDisk implements Disk {
       throw new StorageError('FOLDER_UNUSABLE', `the folder ${problemOf(cause)}`, { file: folder, cause });
     }
     this.#watched = new WatchedPath(folder);
+    this.background = calls === fs ? new BackgroundFolder(folder, (name) => this.#create(name)) : undefined;
   }
 
   list(): string[] {
@@ -73,6 +78,18 @@ export class FileDisk implements Disk {
     this.#operations.requireOpen();
     const path = join(this.name, name);
     return new OpenFile(path, openDescriptor(path, this.#fileMode, use), this.#operations, this.#calls);
+  }
+
+  async #create(name: string): Promise<DiskFile> {
+    this.#operations.requireOpen();
+    const path = join(this.name, name);
+    const finished = this.#operations.begin((error) => this.#operations.failNext(error));
+    try {
+      const descriptor = await promisify(fs.open)(path, 'w+', this.#fileMode);
+      return new OpenFile(path, descriptor, this.#operations, this.#calls, { isInBackground: true });
+    } finally {
+      finished?.(null);
+    }
   }
 
   rename(from: string, to: string, done: Done): void {
@@ -132,10 +149,6 @@ export class FileDisk implements Disk {
 
 /** @throws Error with a system code */
 export const spaceOf = (folder: string): Space | undefined => toSpace(fs.statfsSync(folder));
-
-/** Some file systems in user space report no size. */
-export const toSpace = ({ blocks, bavail, bsize }: fs.StatsFs): Space | undefined =>
-  blocks === 0 ? undefined : { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
 
 /** @returns undefined if that is refused, and on Windows, where nobody could delete an open folder */
 function openFolder(folder: string): number | undefined {
@@ -263,7 +276,8 @@ const ZEROS = new Uint8Array(16 * BLOCK_BYTES);
 
 class OpenFile implements DiskFile {
   readonly #path: string;
-  readonly #watched: WatchedPath;
+  /** Undefined for a file in the background, which is new, and makes no synchronous call to write or close. */
+  readonly #watched: WatchedPath | undefined;
   readonly #descriptor: number;
   #size: number;
   /** Nothing was written from here to the end of the file. */
@@ -274,14 +288,20 @@ class OpenFile implements DiskFile {
   readonly #operations: Operations;
   #isClosed = false;
 
-  constructor(path: string, descriptor: number, ofFolder: Operations, calls: FileCalls) {
+  constructor(
+    path: string,
+    descriptor: number,
+    ofFolder: Operations,
+    calls: FileCalls,
+    { isInBackground = false } = {},
+  ) {
     this.#calls = calls;
     this.#path = path;
-    this.#watched = new WatchedPath(path);
+    this.#watched = isInBackground ? undefined : new WatchedPath(path);
     this.#ofFolder = ofFolder;
     this.#operations = new Operations(path);
     this.#descriptor = descriptor;
-    this.#size = fs.fstatSync(this.#descriptor).size;
+    this.#size = isInBackground ? 0 : fs.fstatSync(this.#descriptor).size;
     this.#holeStart = this.#size;
   }
 
@@ -310,6 +330,7 @@ class OpenFile implements DiskFile {
     const finished = this.#begin(done);
     if (finished === undefined) return;
     countBuffered(bytes.length);
+    if (this.#watched === undefined) return this.#writeFrom(offset, bytes, finished);
     const end = offset + bytes.length;
     const entersHole = end > this.#holeStart;
     if (entersHole) this.#holeStart = end;
@@ -366,18 +387,20 @@ class OpenFile implements DiskFile {
   }
 
   isGone(): boolean {
-    return !this.#isClosed && this.#watched.isGone(this.#descriptor);
+    return !this.#isClosed && this.#watched?.isGone(this.#descriptor) === true;
   }
 
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    // A network file system may report a failed write only now.
+    const closed: Done = (error) => this.#ofFolder.failNext(withPath(error, this.#path));
     this.#operations.close(() => {
+      if (this.#watched === undefined) return this.#calls.close(this.#descriptor, closed);
       try {
         fs.closeSync(this.#descriptor);
       } catch (error) {
-        // A network file system may report a failed write only now.
-        this.#ofFolder.failNext(withPath(toError(error), this.#path));
+        closed(toError(error));
       }
     });
   }

@@ -2,22 +2,21 @@ import { statfs } from 'node:fs/promises';
 import type { VolumeFigures } from '../admin/prometheus.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { Millis, Space } from '../ports.ts';
+import { toSpace } from './background-folder.ts';
 import { versionFolder } from './data-folders.ts';
-import { toSpace } from './file-disk.ts';
 import { lastBackupIn } from './health/backup-note.ts';
-import { clearTimeout, setTimeout } from './time/real-timers.ts';
+import { PatientRead } from './patient-read.ts';
 
 const PATIENCE_MS: Millis = 250;
 
 /**
  * Reads what the metrics show of the volumes, without blocking the event loop. While a volume hangs, the metrics have
- * its last figures. Only one call waits for it, because the log's syncs need the other threads of the pool.
+ * its last figures.
  */
 export class VolumeReader {
   readonly #config: Pick<ServerConfig, 'dataDir' | 'dataLogDir'>;
   #figures: VolumeFigures = {};
-  /** Resolves when the running read has ended, or has taken too long. */
-  #reading: Promise<void> | undefined;
+  readonly #reading = new PatientRead(PATIENCE_MS);
 
   constructor(config: Pick<ServerConfig, 'dataDir' | 'dataLogDir'>) {
     this.#config = config;
@@ -26,15 +25,7 @@ export class VolumeReader {
   }
 
   async read(): Promise<VolumeFigures> {
-    this.#reading ??= new Promise((resolve) => {
-      const timer = setTimeout(resolve, PATIENCE_MS).unref();
-      void this.#refresh().then(() => {
-        this.#reading = undefined;
-        clearTimeout(timer);
-        resolve();
-      });
-    });
-    await this.#reading;
+    await this.#reading.run(() => this.#refresh());
     return this.#figures;
   }
 

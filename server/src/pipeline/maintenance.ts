@@ -19,6 +19,9 @@ export interface MaintenanceOptions {
   readonly sweeper: Sweeper | undefined;
 }
 
+/** Without the setting. */
+const PURGE_INTERVAL_MS: Millis = 3_600_000;
+
 /**
  * The server's periodic tasks: taking snapshots, purging old snapshots and logs, and deleting expired containers and
  * TTL znodes. Apache ZooKeeper does these in `SyncRequestProcessor`, `DatadirCleanupManager` and `ContainerManager`.
@@ -94,7 +97,7 @@ export class Maintenance {
   wake(now: Millis): void {
     this.#options.sweeper?.wake(now);
     if (now < this.#nextPurge) return;
-    this.#nextPurge = now + this.#options.config.purgeIntervalMs;
+    this.#nextPurge = now + (this.#options.config.purgeIntervalMs ?? PURGE_INTERVAL_MS);
     this.#options.snapshots.purge();
   }
 }

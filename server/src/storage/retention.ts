@@ -1,13 +1,12 @@
 import type { Zxid } from 'zookeeper-protocol-ts';
 import { codeOf } from 'zookeeper-protocol-ts/internal';
-import type { Disk, DiskFile, Done } from '../ports.ts';
+import type { Disk, Done, Listing } from '../ports.ts';
+import type { Listings } from './background.ts';
 import { logsFrom, logsInOrder } from './log-replay.ts';
 import { compressionOf, SECTION_END, type SnapshotName, snapshotsIn } from './snapshot-format.ts';
 import { inOrder, type Step } from './steps.ts';
 
-export interface RetentionOptions {
-  readonly logDisk: Disk;
-  readonly snapshotDisk: Disk;
+export interface RetentionOptions extends Listings {
   /** How many snapshots to keep; at least 1. */
   readonly snapshots: number;
   /**
@@ -16,8 +15,6 @@ export interface RetentionOptions {
    */
   readonly good: Zxid;
 }
-
-type Disks = Pick<RetentionOptions, 'logDisk' | 'snapshotDisk'>;
 
 /** The files that are no longer needed. */
 export interface Obsolete {
@@ -54,7 +51,7 @@ export function oldestFiles(options: Omit<RetentionOptions, 'snapshots'>): Obsol
 }
 
 /** The files that a recovery from a snapshot at `from` doesn't read. */
-function filesBefore({ logDisk, snapshotDisk }: Disks, from: Zxid): Obsolete {
+function filesBefore({ logDisk, snapshotDisk }: Listings, from: Zxid): Obsolete {
   const all = snapshotsIn(snapshotDisk.list());
   const logs = logsInOrder(logDisk.list());
   const needed = new Set(logsFrom(logs, from));
@@ -65,7 +62,11 @@ function filesBefore({ logDisk, snapshotDisk }: Disks, from: Zxid): Obsolete {
 }
 
 /** Removes snapshots, oldest first, and then logs. Any snapshot that survives a crash still has its logs. */
-export function removeObsolete({ logDisk, snapshotDisk }: Disks, obsolete: Obsolete, done: Done): void {
+export function removeObsolete(
+  { logDisk, snapshotDisk }: Record<keyof Listings, Disk>,
+  obsolete: Obsolete,
+  done: Done,
+): void {
   const oldestFirst = [...obsolete.snapshots].reverse();
   const steps: Step[] = [
     ...oldestFirst.map((name) => removal(snapshotDisk, name)),
@@ -88,8 +89,8 @@ const removal =
  * Apache ZooKeeper's quick check: the file has a minimum size and an end marker. A compressed file needs only its magic
  * bytes.
  */
-function looksWhole(disk: Disk, { name, compression }: SnapshotName): boolean {
-  let file: DiskFile;
+function looksWhole(disk: Listing, { name, compression }: SnapshotName): boolean {
+  let file: ReturnType<Listing['open']>;
   try {
     file = disk.open(name, 'read');
   } catch (error) {

@@ -1,10 +1,10 @@
 import { JuteWriter, type Zxid } from 'zookeeper-protocol-ts';
-import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Database } from '../database.ts';
 import { assertNever } from '../invariant.ts';
 import type { Disk, DiskFile, Done } from '../ports.ts';
 import { DIGEST_VERSION } from '../tree/tree-digest.ts';
 import { ADLER32_EMPTY, adler32 } from './adler32.ts';
+import { createFile } from './background.ts';
 import { compressSnappyChunk, SNAPPY_HEADER } from './compression/snappy.ts';
 import { snapshotContents } from './snapshot-contents.ts';
 import {
@@ -78,12 +78,14 @@ export class SnapshotWriter {
       // If this removal fails, the next start removes the file.
       disk.remove(unfinished, () => done(error));
     };
-    let file: DiskFile;
-    try {
-      file = disk.open(unfinished);
-    } catch (cause) {
-      return finish(toError(cause, `${unfinished} can't be opened`));
-    }
+    createFile(disk, unfinished, (outcome) =>
+      'error' in outcome ? finish(outcome.error) : this.#writeTo(outcome.result, finish, done),
+    );
+  }
+
+  #writeTo(file: DiskFile, finish: Done, done: Done): void {
+    const { disk } = this.#options;
+    const unfinished = unfinishedSnapshotName(this.zxid);
     const closed: Done = (error) => {
       file.close();
       finish(error);

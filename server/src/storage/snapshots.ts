@@ -3,6 +3,8 @@ import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Database } from '../database.ts';
 import type { Disk, Done, RunLog } from '../ports.ts';
 import { PERSISTED_STAT_BYTES } from '../tree/znode.ts';
+import { type Listings, listFolders } from './background.ts';
+import type { FoundFiles } from './found-files.ts';
 import { type Obsolete, obsoleteFiles, oldestFiles, removeObsolete } from './retention.ts';
 import type { SnapshotCompressor } from './snapshot-format.ts';
 import { SnapshotWriter } from './snapshot-writer.ts';
@@ -18,6 +20,8 @@ export interface SnapshotsOptions {
   readonly retained: number;
   /** The zxid from which readers still need the logs, or undefined if there is no reader. Default: no readers. */
   readonly neededFrom?: () => Zxid | undefined;
+  /** Default: no files are spared. */
+  readonly found?: Pick<FoundFiles, 'spare' | 'areKeptIn'> | undefined;
   /** The snapshot that the server recovered from; undefined if there was none. */
   readonly recoveredFrom: Zxid | undefined;
   readonly runLog: RunLog;
@@ -30,6 +34,8 @@ export interface PurgeOptions {
   readonly isUrgent?: boolean;
   /** Also removes logs that learners are being sent. Default: false. */
   readonly despiteLearners?: boolean;
+  /** Also removes the files that the first start has found. Default: false. */
+  readonly despiteFound?: boolean;
   /** Called when files have been removed, or the purge has failed. */
   readonly done?: Done;
 }
@@ -47,6 +53,7 @@ export class Snapshots {
   /** Requests that wait for the current writer. */
   readonly #waiting: (() => void)[] = [];
   #purging = false;
+  #isListing = false;
   readonly #onIdle: (() => void)[] = [];
   #isClosed = false;
   /** The newest snapshot that is known to be good. */
@@ -128,26 +135,49 @@ export class Snapshots {
     });
   }
 
+  /** Lists the folders in the background, and then purges. Does nothing while an earlier call waits for a volume. */
+  purge(): void {
+    if (this.#isListing) return;
+    this.#isListing = true;
+    listFolders(this.#options, (outcome) => {
+      this.#isListing = false;
+      if ('result' in outcome) this.purgeIn(outcome.result);
+      else if (!this.#isClosed) this.#warnOfPurge(outcome.error);
+    });
+  }
+
+  /** Whether there are files that only `despiteFound` removes. @throws when the folders can't be read */
+  keepsFoundFiles(folders: Listings): boolean {
+    return this.#options.found?.areKeptIn(folders) ?? false;
+  }
+
   /**
    * Removes the snapshots beyond those that are kept, and the logs that only they need. Does nothing during another
-   * purge.
+   * purge. The listings may be outdated: later files only make more of the listed ones obsolete.
    * @returns whether it has begun to remove files
    */
-  purge(asked: PurgeOptions = {}): boolean {
-    const { retained = this.#options.retained, isUrgent, despiteLearners, done = () => undefined } = asked;
+  purgeIn(folders: Listings, asked: PurgeOptions = {}): boolean {
+    const {
+      retained = this.#options.retained,
+      isUrgent,
+      despiteLearners,
+      despiteFound,
+      done = () => undefined,
+    } = asked;
     let good = this.#good;
     if (this.#purging || this.#isClosed || good === undefined) return false;
-    const { logDisk, snapshotDisk, neededFrom, runLog } = this.#options;
+    const { found, neededFrom, runLog } = this.#options;
     const needed = despiteLearners ? undefined : neededFrom?.();
     if (needed !== undefined && needed < good) good = needed;
-    const options = { logDisk, snapshotDisk, snapshots: retained, good };
+    const options = { ...folders, snapshots: retained, good };
     const failed = (error: Error): void => {
-      runLog.warn(`old snapshots and logs could not be removed: ${error.message}`);
+      this.#warnOfPurge(error);
       done(error);
     };
     let obsolete: Obsolete;
     try {
       obsolete = isUrgent ? oldestFiles(options) : obsoleteFiles(options);
+      if (!despiteFound) obsolete = found?.spare(obsolete, folders) ?? obsolete;
     } catch (error) {
       failed(toError(error));
       return false;
@@ -155,7 +185,7 @@ export class Snapshots {
     const { snapshots, logs } = obsolete;
     if (snapshots.length + logs.length === 0) return false;
     this.#purging = true;
-    removeObsolete(options, obsolete, (error) => {
+    removeObsolete(this.#options, obsolete, (error) => {
       this.#purging = false;
       if (error === null) {
         runLog.info(`purged ${snapshots.length} snapshots and ${logs.length} logs`);
@@ -177,6 +207,10 @@ export class Snapshots {
     this.#isClosed = true;
     this.#writing?.abandon();
     this.whenIdle(closed);
+  }
+
+  #warnOfPurge({ message }: Error): void {
+    this.#options.runLog.warn(`old snapshots and logs could not be removed: ${message}`);
   }
 
   #notifyIfIdle(): void {

@@ -11,7 +11,7 @@ import type { Znode } from './znode.ts';
 export interface SweepOptions {
   /** The maximum number of paths. With Infinity, the sweep also returns the parents that it has emptied. */
   readonly pathsMax: number;
-  /** A container that never had a child is due this long after its last change; 0 for never. */
+  /** A container that never had a child, and has no data, is due this long after its last change; 0 for never. */
   readonly neverUsedMsMax: number;
 }
 
@@ -110,7 +110,9 @@ function dueTimeOf(tree: DataTree, node: Znode, neverUsedMsMax: number): number 
   if (isKeptContainer(tree.version(node), tree.aversion(node), tree.dataLength(node))) return Number.POSITIVE_INFINITY;
   // The stored cversion counts the children that it ever had. It wraps, and is then negative.
   if (tree.cversion(node) !== 0) return Number.NEGATIVE_INFINITY;
-  return neverUsedMsMax > 0 ? tree.mtime(node) + neverUsedMsMax : Number.POSITIVE_INFINITY;
+  return neverUsedMsMax > 0 && tree.dataLength(node) === 0
+    ? tree.mtime(node) + neverUsedMsMax
+    : Number.POSITIVE_INFINITY;
 }
 
 /** Oldest first. Each kind ends after as many as there were at its start, so that a stream of new ones ends too. */

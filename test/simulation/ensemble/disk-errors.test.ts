@@ -19,7 +19,7 @@ const ZOO_CFG = [
 
 /** The work that the manual lets fail with a warning, by what that warning says. */
 const ONLY_LOGGED =
-  /snapshot\.\w+ could not be (written|checked)|old snapshots and logs could not be removed|a missing log will not be noticed|(session-secret|the member list) is stored in/;
+  /snapshot\.\w+ could not be (written|checked)|old snapshots and logs could not be removed|a missing log will not be noticed|all files count as found|(session-secret|the member list) is stored in/;
 
 /** The operation, and the lines of the server that have led to it. */
 function placeOf(operation: string, file: string): string {

@@ -56,6 +56,7 @@ export async function cleanup(words: readonly string[]): Promise<void> {
     dataDir,
     dataLogDir,
     clientPort: 0,
+    purgeIntervalMs: 1,
     snapshotRetainCount: Math.min(count, 2 ** 31 - 1),
   });
   if (!hasFullVolume(config) && snapshotAway(config) === undefined) return;

@@ -106,7 +106,7 @@ async function reclaim({ config, runLog, logDisk, snapshotDisk, noteDisk }: Volu
   const unused = (): void => undefined;
   const history = new StoredHistory({
     ...{ runLog, logDisk, snapshotDisk, gzip: nodeGzip, clock: new SystemClock(), metrics: new ServerMetrics() },
-    config: { ...config, purgeIntervalMs: 1 },
+    config: config.purgeIntervalMs === 0 ? { ...config, purgeIntervalMs: 1 } : config,
     noteDisk,
     // No log is written.
     ...{ onSynced: unused, onSlowSync: unused, onFailure: unused },
@@ -169,7 +169,7 @@ async function bringBack(volume: Volume): Promise<void> {
   }
   await syncFolder(snapshotDisk);
   // However small the other files are, the snapshot may need their room.
-  await reclaim({ ...volume, config: { ...config, snapshotRetainCount: 1 } });
+  await reclaim({ ...volume, config: { ...config, snapshotRetainCount: 1, purgeIntervalMs: 1 } });
   const unfinished = unfinishedSnapshotName(away.zxid);
   try {
     // The link is gone if the snapshot was damaged, and a new one has taken its name.

@@ -76,7 +76,22 @@ export class DiskWatch {
     logDisk: Disk;
     snapshotDisk: Disk;
   } {
-    const timed = this.#toTimedDisk(logDisk);
+    const { background } = logDisk;
+    const timed: Disk = {
+      ...this.#toTimedDisk(logDisk),
+      background: background && {
+        // Writes wait for this answer.
+        space: (done) => {
+          const ended = this.#begin(logDisk.name, 'write', () => undefined);
+          background.space((outcome) => {
+            ended(null);
+            done(outcome);
+          });
+        },
+        list: (done) => background.list(done),
+        create: (name, done) => background.create(name, done),
+      },
+    };
     return { logDisk: timed, snapshotDisk: snapshotDisk === logDisk ? timed : this.#toTimedDisk(snapshotDisk) };
   }
 
@@ -102,6 +117,7 @@ export class DiskWatch {
       syncDirectory: (done) => disk.syncDirectory(timed('sync', done)),
       space: () => disk.space?.(),
       usedBy: (name) => disk.usedBy?.(name),
+      background: disk.background,
     };
   }
 

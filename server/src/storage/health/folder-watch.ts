@@ -21,6 +21,7 @@ export class FolderWatch {
   /** Final: a log that is closed afterwards can't be asked again. */
   #whatIsGone: string | undefined;
   #fileDueAt: Millis = 0;
+  #isAsking = false;
 
   constructor(options: FolderWatchOptions) {
     this.#options = options;
@@ -31,6 +32,20 @@ export class FolderWatch {
     const { logDisk, openLog, fileEveryMs } = this.#options;
     if (now < this.#fileDueAt && !logDisk.isGone?.(openLog()?.name)) return undefined;
     this.#fileDueAt = now + fileEveryMs;
+    return this.#checkLog();
+  }
+
+  /** Asks only the log's disk now. Calls `onAnswered` when the disk of the snapshots is known not to hang. */
+  beforeLog(onAnswered: () => void): string | undefined {
+    const { logDisk, snapshotDisk } = this.#options;
+    if (snapshotDisk === logDisk || snapshotDisk.background === undefined) return this.checkAll();
+    if (!this.#isAsking) {
+      this.#isAsking = true;
+      snapshotDisk.background.space(() => {
+        this.#isAsking = false;
+        onAnswered();
+      });
+    }
     return this.#checkLog();
   }
 

@@ -1,5 +1,5 @@
-import type { Disk } from '../../ports.ts';
-import type { Folders } from '../history-change.ts';
+import type { Listing } from '../../ports.ts';
+import type { Listings } from '../background.ts';
 import { logsFrom, logsInOrder } from '../log-replay.ts';
 import { snapshotsIn } from '../snapshot-format.ts';
 
@@ -14,7 +14,7 @@ export interface Gain {
 }
 
 /** @throws when the folders can't be read */
-export function gainOf({ logDisk, snapshotDisk }: Folders): Gain {
+export function gainOf({ logDisk, snapshotDisk }: Listings): Gain {
   const [newest, ...older] = snapshotsIn(snapshotDisk.list());
   const logs = logsInOrder(logDisk.list());
   const bytesOf = (names: readonly string[]): number => names.reduce((sum, name) => sum + usedBy(logDisk, name), 0);
@@ -23,7 +23,7 @@ export function gainOf({ logDisk, snapshotDisk }: Folders): Gain {
   return { snapshots: older.length, purgedBytes: replacedBytes - bytesOf(needed), replacedBytes };
 }
 
-function usedBy(disk: Disk, name: string): number {
+function usedBy(disk: Listing, name: string): number {
   const bytes = disk.usedBy?.(name);
   if (bytes !== undefined) return bytes;
   const file = disk.open(name, 'read');

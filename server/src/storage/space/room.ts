@@ -1,7 +1,8 @@
 import type { Zxid } from 'zookeeper-protocol-ts';
 import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Database } from '../../database.ts';
-import type { Clock, Done, Millis, RunLog } from '../../ports.ts';
+import type { Answered, Clock, Disk, Done, Millis, RunLog, Space } from '../../ports.ts';
+import { askSpace, attempt, type Listings, listFolders } from '../background.ts';
 import type { Folders } from '../history-change.ts';
 import type { LogNote } from '../log-note.ts';
 import { logsInOrder } from '../log-replay.ts';
@@ -37,14 +38,18 @@ const PURGE_PAUSE_MS: Millis = 10_000;
  * 3. When room is short, it purges more than `snapRetainCount` allows, one snapshot at a time, down to the newest. It
  *    doesn't if its files are next to nothing: another program has then filled the volume.
  * 4. When a write would take the room of the next snapshot, the write waits for that work. Logs go even if a learner is
- *    being sent them. The learner starts again.
+ *    being sent them. The learner starts again. Only now do the files go that the first start has found.
+ *
+ * While the server runs, the volumes are asked in the background. A write that fits waits only for the log's answer.
  *
  * Invariants: a good snapshot stays, and all logs from it on (SNAP-3). A write waits only for work of the disk, never
  * for another server. If nothing frees room, the write is tried.
  */
 export class Room implements LogRoom {
   readonly #options: RoomOptions;
-  /** The last measurement. Undefined if a disk doesn't know its space. */
+  /** The last answer of each disk. Undefined if it doesn't know its space. */
+  readonly #spaces = new Map<Disk, Space | undefined>();
+  /** What follows from them. */
   #budget: Budget | undefined;
   #measureAt: Millis = 0;
   #unmeasuredBytes = 0;
@@ -55,13 +60,18 @@ export class Room implements LogRoom {
   /** The newest snapshot at the last purge of step 2. */
   #purgedFor: Zxid | undefined;
   #purgesFrom: Millis = Number.NEGATIVE_INFINITY;
+  /** The write that lacks room. The log has one at a time. */
+  #waiting: { readonly bytes: number; readonly write: () => void } | undefined;
+  /** `outdated`: another review must follow the running one. */
+  #reviewing: 'no' | 'yes' | 'outdated' = 'no';
   /** Each warning is logged once. */
   readonly #warned = new Set<string>();
 
   constructor(options: RoomOptions) {
     this.#options = options;
     this.#loggedShare = 1 / (4 + (Math.abs(options.serverId) % 5) / 2);
-    this.#measure();
+    this.#measureNow();
+    this.#measureAt = options.clock.now() + MEASURE_EVERY_MS;
   }
 
   get fileBytes(): number {
@@ -69,7 +79,7 @@ export class Room implements LogRoom {
   }
 
   admit(bytes: number, write: () => void): void {
-    const { clock, snapshots } = this.#options;
+    const { clock, logDisk } = this.#options;
     const admitted = (): void => {
       this.#loggedBytes += bytes;
       write();
@@ -77,26 +87,29 @@ export class Room implements LogRoom {
     this.#unmeasuredBytes += bytes;
     const allowed = Math.min((this.#budget?.logBytes ?? Number.POSITIVE_INFINITY) / 16, MEASURE_EVERY_BYTES);
     if (this.#unmeasuredBytes < allowed && clock.now() < this.#measureAt) return admitted();
-    const attempt = (): void => {
-      const budget = this.#measure();
-      if (budget === undefined) return admitted();
-      // The bytes may enlarge the next snapshot too, and the file is padded.
-      const fits = budget.logBytes >= 2 * bytes + budget.fileBytes / 2 + SMALL_FILES_BYTES;
-      if (!this.#purge(budget, { despiteLearners: !fits })) this.#snapshotIfDue(budget, fits);
-      if (fits || !snapshots.isBusy) admitted();
-      else snapshots.whenIdle(attempt);
-    };
-    attempt();
+    this.#unmeasuredBytes = 0;
+    this.#measureAt = clock.now() + MEASURE_EVERY_MS;
+    this.#measure([logDisk], (budget) => {
+      const waits = budget !== undefined && !fits(bytes, budget);
+      if (waits) this.#waiting = { bytes, write: admitted };
+      // With one folder, a review has nothing new to ask.
+      if (waits || this.#disks.length > 1 || (budget !== undefined && this.#isPurgeDue(budget))) this.#review();
+      else if (budget !== undefined) this.#snapshotIfDue(budget, true);
+      if (!waits) admitted();
+    });
   }
 
   /** Makes room for a leader's snapshot, whose size is unknown. It will replace all files, so the older ones go now. */
   clearForTransfer(cleared: () => void): void {
     const { snapshots } = this.#options;
-    if (this.#measure()?.isHalfFull !== true) return cleared();
-    snapshots.whenIdle(() => {
-      snapshots.purge({ retained: 1 });
-      snapshots.whenIdle(cleared);
-    });
+    const purge: Answered<Listings> = (listed) =>
+      snapshots.whenIdle(() => {
+        if ('result' in listed) snapshots.purgeIn(listed.result, { retained: 1, despiteFound: true });
+        snapshots.whenIdle(cleared);
+      });
+    this.#measure(this.#disks, (budget) =>
+      budget?.isHalfFull ? snapshots.whenIdle(() => listFolders(this.#options, purge)) : cleared(),
+    );
   }
 
   /**
@@ -106,14 +119,21 @@ export class Room implements LogRoom {
    */
   reclaim(note: LogNote | undefined, done: Done): void {
     const { database, snapshots } = this.#options;
-    const budget = this.#measure();
-    if (budget === undefined || !budget.isTight) return done(null);
-    if (this.#purge(budget) || snapshots.isBusy) return snapshots.whenIdle(() => this.reclaim(note, done));
-    if (!this.#isWorthFreeing(budget)) return done(null);
+    const budget = this.#measureNow();
+    if (budget === undefined || !this.#mayReclaim(budget)) return done(null);
+    if (this.#purge(budget, this.#options, { despiteFound: true }) || snapshots.isBusy)
+      return snapshots.whenIdle(() => this.reclaim(note, done));
+    if (!this.#isWorthFreeing(budget, this.#options)) return done(null);
     const finish = (): void => planned(() => this.#removeCovered(note), done);
     if (snapshots.newest === database.lastZxid) finish();
     else if (budget.fitsSnapshot) snapshots.take(database, (error) => (error === null ? finish() : done(null)));
     else done(null);
+  }
+
+  /** Found files stay, unless not even a session's first write has room. */
+  #mayReclaim(budget: Budget): boolean {
+    if (!budget.isTight || !budget.fitsSnapshot || !fits(0, budget)) return budget.isTight;
+    return !this.#keepsFoundFiles(this.#options);
   }
 
   /** The newest snapshot has every transaction, so any part of the other files may survive a crash. */
@@ -127,48 +147,97 @@ export class Room implements LogRoom {
       (next) => (note === undefined ? next(null) : note.drop(next)),
       (next) => removeObsolete(this.#options, covered, next),
       (next) => {
-        this.#measure();
+        this.#measureNow();
         next(null);
       },
     ];
   }
 
-  #purgeOn(): void {
-    const budget = this.#measure();
-    if (budget !== undefined) this.#purge(budget);
+  /** Measures both volumes, begins the work that they need, and lets a waiting write go on. One review runs at a time. */
+  #review(): void {
+    if (this.#reviewing !== 'no') {
+      this.#reviewing = 'outdated';
+      return;
+    }
+    this.#reviewing = 'yes';
+    const { snapshots } = this.#options;
+    const [waiting, { newest, isBusy }] = [this.#waiting, snapshots];
+    this.#measure(this.#disks, (budget) => {
+      const hasRoom = budget === undefined || waiting === undefined || fits(waiting.bytes, budget);
+      const decide = (folders?: Listings): void => {
+        // Nothing is given up for room that was freed meanwhile.
+        const isStale = newest !== snapshots.newest || (isBusy && !snapshots.isBusy);
+        if (budget !== undefined && !isStale) {
+          const despiteFound = !hasRoom || !budget.fitsSnapshot;
+          const urgency = { despiteLearners: !hasRoom, despiteFound, onPurged: () => this.#review() };
+          if (folders === undefined || !this.#purge(budget, folders, urgency)) this.#snapshotIfDue(budget, hasRoom);
+        }
+        const goesOn = waiting !== undefined && (hasRoom || !(isStale || snapshots.isBusy));
+        if (goesOn) this.#waiting = undefined;
+        else if (waiting !== undefined && !isStale) snapshots.whenIdle(() => this.#review());
+        const repeats = isStale || this.#reviewing === 'outdated';
+        this.#reviewing = 'no';
+        if (goesOn) waiting.write();
+        if (repeats) this.#review();
+      };
+      if (budget === undefined || (hasRoom && !this.#isPurgeDue(budget))) return decide();
+      listFolders(this.#options, (listed) => {
+        if ('error' in listed) this.#warnOnce(`room is short, and no file can be purged: ${listed.error.message}`);
+        decide('result' in listed ? listed.result : undefined);
+      });
+    });
+  }
+
+  #isPurgeDue({ isShort, isHalfFull }: Budget): boolean {
+    return isShort || (isHalfFull && this.#purgedFor !== this.#options.snapshots.newest);
   }
 
   /** Steps 2 and 3. @returns whether it has begun a purge */
-  #purge(budget: Budget, { despiteLearners = false } = {}): boolean {
-    const { isHalfFull, isShort } = budget;
+  #purge(
+    budget: Budget,
+    folders: Listings,
+    { despiteLearners = false, despiteFound = false, onPurged = (): void => undefined },
+  ): boolean {
     const { snapshots, clock, snapshotDisk } = this.#options;
     if (snapshots.isPurging || clock.now() < this.#purgesFrom) return false;
-    if (!isShort && !despiteLearners && (!isHalfFull || this.#purgedFor === snapshots.newest)) return false;
     this.#purgedFor = snapshots.newest;
     const done: Done = (error) => {
-      if (error === null) this.#purgeOn();
+      if (error === null) onPurged();
       else this.#purgesFrom = clock.now() + PURGE_PAUSE_MS;
     };
-    if (snapshots.purge({ done })) return true;
-    if ((!isShort && !despiteLearners) || !this.#isWorthFreeing(budget)) return false;
-    if (snapshots.purge({ done, isUrgent: true })) {
-      this.#warnOnce(`${snapshotDisk.name}: room is short, so fewer snapshots are kept than snapRetainCount asks for`);
+    if (snapshots.purgeIn(folders, { done })) return true;
+    if (!budget.isShort && !despiteLearners) return false;
+    const hasFound = this.#keepsFoundFiles(folders);
+    if ((hasFound && !despiteFound) || !this.#isWorthFreeing(budget, folders)) return false;
+    const urgent = { done, isUrgent: true, despiteFound };
+    if (snapshots.purgeIn(folders, urgent)) {
+      const what = hasFound
+        ? 'the oldest files go, although they were there before the first purge'
+        : 'fewer snapshots are kept than snapRetainCount asks for';
+      this.#warnOnce(`${snapshotDisk.name}: room is short, so ${what}`);
       return true;
     }
-    return despiteLearners && snapshots.purge({ done, isUrgent: true, despiteLearners });
+    return despiteLearners && snapshots.purgeIn(folders, { ...urgent, despiteLearners });
   }
 
-  /** Whether room is tight, and a snapshot would be worth writing if it had room elsewhere. */
+  /** A folder that can't be read may have some. */
+  #keepsFoundFiles(folders: Listings): boolean {
+    const outcome = attempt(() => this.#options.snapshots.keepsFoundFiles(folders));
+    return 'error' in outcome || outcome.result;
+  }
+
+  /** For the start. Whether room is tight, and a snapshot would be worth writing if it had room elsewhere. */
   get isReclaimable(): boolean {
-    const budget = this.#measure();
-    return budget?.isTight === true && this.#isWorthFreeing({ ...budget, lackingBytes: 0 });
+    const budget = this.#measureNow();
+    if (budget === undefined || !this.#mayReclaim(budget)) return false;
+    return this.#isWorthFreeing({ ...budget, lackingBytes: 0 }, this.#options);
   }
 
   /** A gain must matter, unless the volume can hold only one snapshot anyway. */
-  #isWorthFreeing({ gainBytesMin, fitsSnapshot, lackingBytes }: Budget): boolean {
+  #isWorthFreeing({ gainBytesMin, fitsSnapshot, lackingBytes }: Budget, folders: Listings): boolean {
     const { snapshots, database, snapshotDisk } = this.#options;
     try {
-      const gain = gainOf(this.#options);
+      const gain = gainOf(folders);
       if (gain.snapshots === 0 && !fitsSnapshot) return true;
       const canReplace = snapshots.newest === database.lastZxid || gain.purgedBytes >= lackingBytes;
       if ((canReplace ? gain.replacedBytes : gain.purgedBytes) >= gainBytesMin) return true;
@@ -182,31 +251,57 @@ export class Room implements LogRoom {
   }
 
   /** Step 1. */
-  #snapshotIfDue(budget: Budget, fits: boolean): void {
+  #snapshotIfDue(budget: Budget, hasRoom: boolean): void {
     const { snapshots, database, snapshotDisk } = this.#options;
     if (snapshots.isBusy || snapshots.newest === database.lastZxid) return;
     if (!budget.fitsSnapshot)
       return this.#warnOnce(`${snapshotDisk.name}: there is no room for another snapshot: enlarge the volume`);
-    const dueBytes = fits ? budget.logBytes * this.#loggedShare : 0;
+    const dueBytes = hasRoom ? budget.logBytes * this.#loggedShare : 0;
     // A snapshot that frees next to nothing is not worth its time.
     if (this.#loggedBytes <= Math.max(dueBytes, snapshots.expectedBytes(database) / 64)) return;
     this.#loggedBytes = 0;
-    snapshots.take(database, () => this.#purgeOn());
+    snapshots.take(database, () => this.#review());
   }
 
-  #measure(): Budget | undefined {
-    const { logDisk, snapshotDisk, snapshots, database, clock } = this.#options;
-    this.#unmeasuredBytes = 0;
-    this.#measureAt = clock.now() + MEASURE_EVERY_MS;
-    try {
-      const ofLog = logDisk.space?.();
-      const ofSnapshots = logDisk === snapshotDisk ? ofLog : snapshotDisk.space?.();
-      const sizes = { snapshotBytes: snapshots.expectedBytes(database), writtenBytes: snapshots.writtenBytes };
-      this.#budget = ofLog && ofSnapshots && budgetOf({ ofLog, ofSnapshots, ...sizes });
-    } catch (error) {
-      this.#budget = undefined;
-      this.#warnOnce(`the free space is unknown, so purges follow only their interval: ${toError(error).message}`);
-    }
+  get #disks(): Disk[] {
+    return [...new Set([this.#options.logDisk, this.#options.snapshotDisk])];
+  }
+
+  /** Asks these disks. For the other one, its last answer counts. */
+  #measure(disks: readonly Disk[], done: (budget: Budget | undefined) => void): void {
+    // What a snapshot writes meanwhile may be missing in the answers.
+    const { writtenBytes } = this.#options.snapshots;
+    const ask = ([disk, ...rest]: readonly Disk[]): void => {
+      if (disk === undefined) return done(this.#updateBudget(writtenBytes));
+      askSpace(disk, (outcome) => {
+        this.#note(disk, outcome);
+        ask(rest);
+      });
+    };
+    ask(disks);
+  }
+
+  /** Waits for the volumes, so it is only for recovery. */
+  #measureNow(): Budget | undefined {
+    for (const disk of this.#disks)
+      this.#note(
+        disk,
+        attempt(() => disk.space?.()),
+      );
+    return this.#updateBudget(this.#options.snapshots.writtenBytes);
+  }
+
+  #note(disk: Disk, outcome: Parameters<Answered<Space | undefined>>[0]): void {
+    this.#spaces.set(disk, 'result' in outcome ? outcome.result : undefined);
+    if ('error' in outcome)
+      this.#warnOnce(`the free space is unknown, so purges follow only their interval: ${outcome.error.message}`);
+  }
+
+  #updateBudget(writtenBytes: number): Budget | undefined {
+    const { logDisk, snapshotDisk, snapshots, database } = this.#options;
+    const [ofLog, ofSnapshots] = [this.#spaces.get(logDisk), this.#spaces.get(snapshotDisk)];
+    const snapshotBytes = snapshots.expectedBytes(database);
+    this.#budget = ofLog && ofSnapshots && budgetOf({ ofLog, ofSnapshots, snapshotBytes, writtenBytes });
     return this.#budget;
   }
 
@@ -215,3 +310,7 @@ export class Room implements LogRoom {
     this.#warned.add(line);
   }
 }
+
+/** The bytes may enlarge the next snapshot too, and the file is padded. */
+const fits = (bytes: number, { logBytes, fileBytes }: Budget): boolean =>
+  logBytes >= 2 * bytes + fileBytes / 2 + SMALL_FILES_BYTES;
