@@ -7,6 +7,7 @@ import { Database } from '../database.ts';
 import { HOW_TO_REJOIN } from '../identity.ts';
 import { assert } from '../invariant.ts';
 import type { Clock, Disk, Done, Millis, RunLog } from '../ports.ts';
+import { FoundFiles } from '../storage/found-files.ts';
 import {
   asideNotice,
   type Folders,
@@ -73,6 +74,7 @@ export class StoredHistory {
   /** For all work on behalf of a leader or a learner. Any error of these disks stops the server. */
   readonly #folders: Folders;
   readonly #note: LogNote | undefined;
+  readonly #found: FoundFiles;
   /** Undefined before it is recovered, and while it is being changed. */
   #open: Open | undefined;
   /** The result of the latest recovery. */
@@ -90,6 +92,8 @@ export class StoredHistory {
     const vital = (each: Disk): Disk => toVitalDisk(each, clock, this.#fail);
     this.#folders = { logDisk: vital(logDisk), snapshotDisk: vital(snapshotDisk) };
     this.#note = disk && new LogNote({ disk, logDisk, runLog, isLogApart: logDisk !== snapshotDisk });
+    const isKept = options.config.purgeIntervalMs === undefined;
+    this.#found = new FoundFiles({ logDisk, snapshotDisk, runLog, isKept });
   }
 
   /** Reports only the first error. */
@@ -140,8 +144,10 @@ export class StoredHistory {
       this.#warnOfMissingLog(outcome.recovered);
       this.#begin(outcome);
       const { room } = this.#opened();
-      if (room === undefined) return opened(outcome.recovered);
-      room.reclaim(this.#note, (error) => opened(error === null ? outcome.recovered : { error }));
+      this.#found.open(outcome.database.lastZxid, () => {
+        if (room === undefined) return opened(outcome.recovered);
+        room.reclaim(this.#note, (error) => opened(error === null ? outcome.recovered : { error }));
+      });
     });
   }
 
@@ -179,7 +185,10 @@ export class StoredHistory {
     const { clock, runLog } = this.#options;
     const feed = new HistoryFeed({
       database: this.#database,
-      cursor: new LogCursor({ disk: this.#folders.logDisk, provenFrom: this.#opened().replayedFrom }),
+      cursor: new LogCursor({
+        disk: this.#found.afterGap(this.#folders).logDisk,
+        provenFrom: this.#opened().replayedFrom,
+      }),
       logBytesMax: () => this.#logBytesMax(),
       proposalBytesMax: proposalBytesMax(this.#options.config.frameBytesMax),
       ...{ clock, runLog },
@@ -218,7 +227,7 @@ export class StoredHistory {
   goesBackTo(zxid: Zxid): boolean {
     // A snapshot that was taken for room may hold uncommitted transactions. Its purge may be removing the older ones.
     const { isPurging, newest = ZERO_ZXID } = this.snapshots;
-    return !(isPurging && newest > zxid) && goesBackTo(this.#folders, zxid);
+    return !(isPurging && newest > zxid) && goesBackTo(this.#found.afterGap(this.#folders), zxid);
   }
 
   /** Drops all transactions after `after`, which must pass `goesBackTo`. Calls `done` after syncing and recovering. */
@@ -327,6 +336,7 @@ export class StoredHistory {
       withDigest: config.digestEnabled,
       withLastZxid: config.serializeLastZxid,
       retained: config.snapshotRetainCount,
+      found: this.#found,
       neededFrom: () => this.#neededFrom(),
       timeSnapshotLoad: () => {
         const start = clock.now();
