@@ -16,6 +16,7 @@ import {
   type LearnerView,
   lastZxidOf,
   learnerCounts,
+  measureFolders,
   NOT_SERVING,
   type ServerView,
   serverIdOf,
@@ -36,7 +37,14 @@ interface Command {
   readonly names: readonly [string, ...string[]];
   /** The command also works while the server isn't serving. */
   readonly isAlwaysAnswered?: true;
+  readonly showsFolders?: true;
   run(view: ServerView, parameters: ReadonlyMap<string, string>): Outcome;
+}
+
+/** Reads what a command shows of the volumes. Calls `done`, at once or later, when it can run. */
+export function prepareCommand(name: string, view: ServerView, done: () => void): void {
+  if (BY_NAME.get(name)?.showsFolders) measureFolders(view, done);
+  else done();
 }
 
 /** The answer to `GET <commandURL>/<name>?<parameters>`. */
@@ -74,7 +82,7 @@ const NOTHING: Outcome = { fields: {} };
 const fields = (found: JsonObject): Outcome => ({ fields: found });
 
 const COMMANDS: readonly Command[] = [
-  { names: ['configuration', 'conf', 'config'], run: (view) => fields(configuration(view)) },
+  { names: ['configuration', 'conf', 'config'], showsFolders: true, run: (view) => fields(configuration(view)) },
   {
     names: ['connection_stat_reset', 'crst'],
     run: (view) => {
@@ -88,6 +96,7 @@ const COMMANDS: readonly Command[] = [
   },
   {
     names: ['dirs'],
+    showsFolders: true,
     run: (view) => {
       const { dataDirBytes, dataLogBytes } = foldersOf(view);
       return fields({ datadir_size: dataDirBytes, logdir_size: dataLogBytes });

@@ -38,15 +38,16 @@ export interface FourLetterWord {
 interface Word {
   /** The word also works while the server isn't serving. */
   readonly isAlwaysAnswered?: true;
+  readonly showsFolders?: true;
   answer(view: ServerView, question: FourLetterWord): string;
 }
 
 /** All words. Any other four bytes are the length of a frame. */
 const WORDS = new Map<string, Word>([
-  ['conf', { answer: configuration }],
+  ['conf', { answer: configuration, showsFolders: true }],
   ['cons', { answer: connections }],
   ['crst', { answer: resetConnections }],
-  ['dirs', { answer: directories }],
+  ['dirs', { answer: directories, showsFolders: true }],
   ['dump', { answer: dump }],
   ['envi', { answer: environment, isAlwaysAnswered: true }],
   ['gtmk', { answer: ({ statistics }) => String(statistics.traceMask), isAlwaysAnswered: true }],
@@ -71,6 +72,10 @@ export function fourLetterWordIn(start: Buffer | undefined): string | undefined 
   const word = start?.toString('latin1');
   return word !== undefined && WORDS.has(word) ? word : undefined;
 }
+
+/** Whether `measureFolders` must come before the answer. */
+export const wordShowsFolders = (word: string, config: ServerView['config']): boolean =>
+  WORDS.get(word)?.showsFolders === true && isEnabled(word, config);
 
 /** The answer to a known word, or the refusal of one that is not in the whitelist. */
 export function answerFourLetterWord(question: FourLetterWord, view: ServerView): string {

@@ -173,7 +173,13 @@ export const serverIdOf = ({ mode, config }: ServerView): number => (mode === 's
 /** Both folders hold their files in a folder of this name. */
 const VERSION_FOLDER = '/version-2';
 
-/** Where the files are, and how many bytes they have. */
+/** Brings {@link foldersOf} up to date, and calls `done`, at once or later. */
+export function measureFolders({ config, machine }: ServerView, done: () => void): void {
+  if (machine.measureFolders === undefined) done();
+  else machine.measureFolders([config.dataLogDir + VERSION_FOLDER, config.dataDir + VERSION_FOLDER], done);
+}
+
+/** Where the files are, and how many bytes they had when they were last measured. */
 export function foldersOf({ config, machine }: ServerView): {
   readonly dataDir: string;
   readonly dataDirBytes: number;

@@ -508,6 +508,8 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     if (word === 'stmk' && mask === undefined) return;
     this.#phase = { kind: 'asking' };
     this.isProbe = true;
+    // `echo dirs | nc` ends its direction at once.
+    this.#stream.outlastPeer?.();
     const traceMask = mask?.readBigInt64BE(FOUR_LETTER_WORD_BYTES);
     this.#owner.onFourLetterWord(this, traceMask === undefined ? { word } : { word, traceMask });
   }

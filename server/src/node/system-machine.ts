@@ -1,14 +1,20 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
+import { readdir, stat } from 'node:fs/promises';
 import { arch, homedir, hostname, release, totalmem, type, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { getHeapStatistics } from 'node:v8';
 import type { Machine, Millis, Space } from '../ports.ts';
 import { spaceOf } from './file-disk.ts';
+import { PatientRead } from './patient-read.ts';
+
+const FOLDERS_PATIENCE_MS: Millis = 1000;
 
 /** The real {@link Machine}. Only admin requests call it, so a call may take a millisecond. */
 export class SystemMachine implements Machine {
   /** Created on first use, because it takes 7 MB of resident memory and is rarely needed. */
   #timeFormat: Intl.DateTimeFormat | undefined;
+  readonly #folderBytes = new Map<string, number>();
+  readonly #measuring = new PatientRead(FOLDERS_PATIENCE_MS);
 
   /** Uses Apache ZooKeeper's names, with Node's version and path instead of the Java entries. */
   environment(): readonly (readonly [name: string, value: string])[] {
@@ -60,13 +66,14 @@ export class SystemMachine implements Machine {
   }
 
   folderBytes(folder: string): number {
-    let bytes = 0;
-    for (const name of orElse([], () => readdirSync(folder))) {
-      // The file may have been removed meanwhile.
-      const entry = orElse(undefined, () => statSync(join(folder, name)));
-      if (entry?.isFile() === true) bytes += entry.size;
-    }
-    return bytes;
+    return this.#folderBytes.get(folder) ?? 0;
+  }
+
+  measureFolders(folders: readonly string[], done: () => void): void {
+    const measure = async (): Promise<void> => {
+      for (const folder of new Set(folders)) this.#folderBytes.set(folder, await bytesIn(folder));
+    };
+    void this.#measuring.run(measure).then(done);
   }
 
   formatTime(wallTime: Millis): string {
@@ -76,6 +83,16 @@ export class SystemMachine implements Machine {
     const time = `${part('hour')}:${part('minute')}:${part('second')}`;
     return `${part('weekday')} ${part('month')} ${part('day')} ${time} ${part('timeZoneName')} ${part('year')}`;
   }
+}
+
+async function bytesIn(folder: string): Promise<number> {
+  let bytes = 0;
+  for (const name of await readdir(folder).catch(() => [])) {
+    // The file may have been removed meanwhile.
+    const entry = await stat(join(folder, name)).catch(() => undefined);
+    if (entry?.isFile() === true) bytes += entry.size;
+  }
+  return bytes;
 }
 
 const timeFormat = (): Intl.DateTimeFormat =>

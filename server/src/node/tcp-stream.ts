@@ -104,6 +104,10 @@ export class TcpStream implements Stream {
     this.#socket.resume();
   }
 
+  outlastPeer(): void {
+    this.#socket.allowHalfOpen = true;
+  }
+
   /**
    * Half-closes the socket and waits, for a limited time, until the peer closes. A full close with unread input would
    * reset the connection, and the client could lose the last reply.

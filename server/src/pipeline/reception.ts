@@ -1,7 +1,7 @@
 import { type ConnectRequest, NO_SESSION, type SessionId, toHex } from 'zookeeper-protocol-ts';
 import { failureText } from '../admin/failure-text.ts';
-import { answerFourLetterWord, type FourLetterWord } from '../admin/four-letter-words.ts';
-import { onlyLeads, type ServerView } from '../admin/server-view.ts';
+import { answerFourLetterWord, type FourLetterWord, wordShowsFolders } from '../admin/four-letter-words.ts';
+import { measureFolders, onlyLeads, type ServerView } from '../admin/server-view.ts';
 import type { ServerConfig } from '../config/config.ts';
 import { ClientConnection, type ConnectionOwner } from '../connection/client-connection.ts';
 import type { Connections } from '../connection/connections.ts';
@@ -82,6 +82,12 @@ export class Reception {
   }
 
   answer(connection: ClientConnection, word: FourLetterWord): void {
+    const { server, config } = this.#options;
+    if (wordShowsFolders(word.word, config)) measureFolders(server.view(), () => this.#answerNow(connection, word));
+    else this.#answerNow(connection, word);
+  }
+
+  #answerNow(connection: ClientConnection, word: FourLetterWord): void {
     const { server, refusals } = this.#options;
     let text = `${word.word} failed: see the server's log\n`;
     try {
