@@ -1,7 +1,7 @@
 import { createServer, type Server as HttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { shareClasses, toError } from 'zookeeper-protocol-ts/internal';
-import { commandLinks, runCommand } from '../admin/commands.ts';
+import { commandLinks, prepareCommand, runCommand } from '../admin/commands.ts';
 import { failureText } from '../admin/failure-text.ts';
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from '../admin/prometheus.ts';
 import { whyNotReady } from '../admin/readiness.ts';
@@ -50,13 +50,14 @@ export async function startAdminServer(
   intercept?: Intercept,
 ): Promise<HttpEndpoint> {
   const { commandUrl } = config;
-  const route = ({ pathname, searchParams }: URL): Answer | undefined => {
+  const route: Route = async ({ pathname, searchParams }) => {
     if (pathname === commandUrl || pathname === `${commandUrl}/`) {
       return { contentType: 'text/html; charset=utf-8', body: commandLinks(commandUrl) };
     }
     if (pathname === READY_PATH) return readiness(view());
     if (!pathname.startsWith(`${commandUrl}/`)) return undefined;
     const name = pathname.slice(commandUrl.length + 1);
+    await new Promise<void>((resolve) => prepareCommand(name, view(), resolve));
     return { contentType: 'application/json', body: runCommand(name, new Map(searchParams), view()) };
   };
   try {
@@ -120,7 +121,7 @@ interface Answer {
 }
 
 /** Returns the response for a URL, or undefined for 404. */
-type Route = (url: URL) => Answer | Promise<Answer> | undefined;
+type Route = (url: URL) => Answer | undefined | Promise<Answer | undefined>;
 
 /** Sees each request before the route. Returns true if it answers the request itself. */
 export type Intercept = (request: IncomingMessage, response: ServerResponse) => boolean;
