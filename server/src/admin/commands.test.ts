@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { toZxid } from 'zookeeper-protocol-ts';
-import { commandLinks, runCommand } from './commands.ts';
+import { commandLinks, prepareCommand, runCommand } from './commands.ts';
 import { connectionWith, SESSION, viewWith } from './server-view.fixture.ts';
 
 const run = (name: string, view = viewWith(), parameters: Record<string, string> = {}): string =>
@@ -64,4 +64,19 @@ test.each(['x', '', '1.5', '9223372036854775808'])('set_trace_mask refuses "%s" 
   const view = viewWith();
   expect(run('set_trace_mask', view, { traceMask: mask })).toContain(`requires long traceMask argument, got ${mask}"`);
   expect(view.statistics.traceMask).toBe(306n);
+});
+
+test('exactly the commands that show the sizes of the folders measure them first', () => {
+  const view = viewWith();
+  for (const [, name = ''] of commandLinks('').matchAll(/>(\w+)</g)) {
+    const calls = new Set<string>();
+    const machine = {
+      ...view.machine,
+      measureFolders: () => void calls.add('measured'),
+      folderBytes: () => calls.add('shown').size,
+    };
+    prepareCommand(name, { ...view, machine }, () => undefined);
+    runCommand(name, new Map(), { ...view, machine });
+    expect(calls.has('measured'), name).toBe(calls.has('shown'));
+  }
 });

@@ -82,7 +82,7 @@ const NOTHING: Outcome = { fields: {} };
 const fields = (found: JsonObject): Outcome => ({ fields: found });
 
 const COMMANDS: readonly Command[] = [
-  { names: ['configuration', 'conf', 'config'], showsFolders: true, run: (view) => fields(configuration(view)) },
+  { names: ['configuration', 'conf', 'config'], run: (view) => fields(configuration(view)) },
   {
     names: ['connection_stat_reset', 'crst'],
     run: (view) => {
@@ -152,7 +152,7 @@ const COMMANDS: readonly Command[] = [
   },
   { names: ['observers', 'obsr'], run: (view) => fields(observers(view)) },
   { names: ['ruok'], run: () => NOTHING },
-  { names: ['server_stats', 'srvr'], run: (view) => fields(serverStatistics(view)) },
+  { names: ['server_stats', 'srvr'], showsFolders: true, run: (view) => fields(serverStatistics(view)) },
   { names: ['set_trace_mask', 'stmk'], isAlwaysAnswered: true, run: setTraceMask },
   {
     names: ['stat_reset', 'srst'],
@@ -164,6 +164,7 @@ const COMMANDS: readonly Command[] = [
   },
   {
     names: ['stats', 'stat'],
+    showsFolders: true,
     run: (view) => fields({ ...serverStatistics(view), ...connectionLists(view, brief) }),
   },
   {

@@ -190,9 +190,13 @@ export function foldersOf({ config, machine }: ServerView): {
   const dataLogDir = config.dataLogDir + VERSION_FOLDER;
   return {
     dataDir,
-    dataDirBytes: machine.folderBytes(dataDir),
+    get dataDirBytes() {
+      return machine.folderBytes(dataDir);
+    },
     dataLogDir,
-    dataLogBytes: machine.folderBytes(dataLogDir),
+    get dataLogBytes() {
+      return machine.folderBytes(dataLogDir);
+    },
   };
 }
 

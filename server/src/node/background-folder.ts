@@ -5,6 +5,7 @@ import { toError } from 'zookeeper-protocol-ts/internal';
 import type { Answered, BackgroundDisk, DiskFile, Listing, Space } from '../ports.ts';
 import { isPurged } from '../storage/retention.ts';
 import { snapshotsIn } from '../storage/snapshot-format.ts';
+import { inTurn } from './in-turn.ts';
 import { nextTick } from './time/real-timers.ts';
 
 /** So many bytes at each end of a snapshot show whether it looks whole. */
@@ -15,14 +16,10 @@ interface Listed {
   readonly file: ReturnType<Listing['open']> | undefined;
 }
 
-/**
- * Reads a folder in Node's thread pool, one call at a time. So a volume that hangs takes one thread, and leaves the others
- * to the log.
- */
+/** Reads a folder in Node's thread pool. */
 export class BackgroundFolder implements BackgroundDisk {
   readonly #folder: string;
   readonly #create: (name: string) => Promise<DiskFile>;
-  #last: Promise<unknown> = Promise.resolve();
 
   constructor(folder: string, create: (name: string) => Promise<DiskFile>) {
     this.#folder = folder;
@@ -30,7 +27,7 @@ export class BackgroundFolder implements BackgroundDisk {
   }
 
   space(done: Answered<Space | undefined>): void {
-    answer(this.#inTurn(() => statfs(this.#folder)).then(toSpace), done);
+    answer(inTurn(this.#folder, () => statfs(this.#folder)).then(toSpace), done);
   }
 
   list(done: Answered<Listing>): void {
@@ -39,16 +36,16 @@ export class BackgroundFolder implements BackgroundDisk {
 
   create(name: string, done: Answered<DiskFile>): void {
     answer(
-      this.#inTurn(() => this.#create(name)),
+      inTurn(this.#folder, () => this.#create(name)),
       done,
     );
   }
 
   async #list(): Promise<Listing> {
     const files = new Map<string, Listed>();
-    for (const name of (await this.#inTurn(() => readdir(this.#folder))).sort()) {
+    for (const name of (await inTurn(this.#folder, () => readdir(this.#folder))).sort()) {
       try {
-        const listed = await this.#inTurn(() => this.#look(name));
+        const listed = await inTurn(this.#folder, () => this.#look(name));
         if (listed !== undefined) files.set(name, listed);
       } catch (error) {
         if (!isPurged(error)) throw error;
@@ -69,13 +66,6 @@ export class BackgroundFolder implements BackgroundDisk {
     if (!target?.isFile()) return undefined;
     const file = snapshotsIn([name]).length > 0 ? await readEnds(path, target.size) : undefined;
     return { usedBytes: entry.blocks * 512, file };
-  }
-
-  #inTurn<T>(call: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(call);
-    // Its caller gets the error.
-    this.#last = result.catch(() => undefined);
-    return result;
   }
 }
 

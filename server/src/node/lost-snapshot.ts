@@ -1,4 +1,3 @@
-import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Server } from '../server.ts';
 import { hasLog, hasSnapshot, versionFolder } from './data-folders.ts';
@@ -9,8 +8,6 @@ import { hasLog, hasSnapshot, versionFolder } from './data-folders.ts';
  */
 export async function replaceLostSnapshot(server: Server): Promise<void> {
   const { dataDir, dataLogDir, trustEmptySnapshot } = server.view().config;
-  // If a volume hangs, wait here: a blocked event loop would stop the program, and ignore its signals.
-  for (const folder of new Set([dataDir, dataLogDir])) await readdir(versionFolder(folder)).catch(() => undefined);
   if (server.checkFolders() || hasSnapshot(dataDir)) return;
   // Without a leader, the tree may have uncommitted writes. Without a log, somebody may want the next start to be empty.
   const { maintenance } = server;

@@ -1,7 +1,7 @@
 import type { Millis } from '../ports.ts';
 import { clearTimeout, setTimeout } from './time/real-timers.ts';
 
-/** Reads of a volume that may hang. Only one waits for it, because the log's syncs need the other threads of the pool. */
+/** Reads of a volume that may hang. Only one waits for it, however many callers ask. */
 export class PatientRead {
   readonly #patienceMs: Millis;
   #reading: Promise<void> | undefined;

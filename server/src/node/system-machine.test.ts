@@ -6,10 +6,11 @@ import { SystemMachine } from './system-machine.ts';
 
 const machine = new SystemMachine();
 
-test('a folder has the bytes of the files directly in it, and none if it is missing', () => {
+test('a folder has the bytes of the files directly in it, and none if it is missing', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'system-machine-'));
   writeFileSync(join(folder, 'a'), '123');
   writeFileSync(join(folder, 'b'), '4567');
+  await new Promise<void>((done) => machine.measureFolders([folder, join(folder, 'missing')], done));
   expect(machine.folderBytes(folder)).toBe(7);
   expect(machine.folderBytes(join(folder, 'missing'))).toBe(0);
   rmSync(folder, { recursive: true });

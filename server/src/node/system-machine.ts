@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { getHeapStatistics } from 'node:v8';
 import type { Machine, Millis, Space } from '../ports.ts';
 import { spaceOf } from './file-disk.ts';
+import { inTurn } from './in-turn.ts';
 import { PatientRead } from './patient-read.ts';
 
 const FOLDERS_PATIENCE_MS: Millis = 1000;
@@ -87,9 +88,9 @@ export class SystemMachine implements Machine {
 
 async function bytesIn(folder: string): Promise<number> {
   let bytes = 0;
-  for (const name of await readdir(folder).catch(() => [])) {
+  for (const name of await inTurn(folder, () => readdir(folder)).catch(() => [])) {
     // The file may have been removed meanwhile.
-    const entry = await stat(join(folder, name)).catch(() => undefined);
+    const entry = await inTurn(folder, () => stat(join(folder, name))).catch(() => undefined);
     if (entry?.isFile() === true) bytes += entry.size;
   }
   return bytes;

@@ -5,6 +5,7 @@ import type { Millis, Space } from '../ports.ts';
 import { toSpace } from './background-folder.ts';
 import { versionFolder } from './data-folders.ts';
 import { lastBackupIn } from './health/backup-note.ts';
+import { inTurn } from './in-turn.ts';
 import { PatientRead } from './patient-read.ts';
 
 const PATIENCE_MS: Millis = 250;
@@ -38,4 +39,4 @@ export class VolumeReader {
 
 /** The subfolder may be a volume of its own. */
 const spaceIn = (folder: string): Promise<Space | undefined> =>
-  statfs(versionFolder(folder)).then(toSpace, () => undefined);
+  inTurn(versionFolder(folder), () => statfs(versionFolder(folder))).then(toSpace, () => undefined);

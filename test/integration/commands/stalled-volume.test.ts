@@ -29,6 +29,11 @@ const STALL = `
 
 it.each([
   ['dataDir, while it writes to its log elsewhere', ['dataLogDir=log'], true],
+  [
+    'dataDir, while snapshots and purges are due',
+    ['dataLogDir=log', 'snapCount=2', 'autopurge.purgeInterval=50ms'],
+    true,
+  ],
   ['its only volume, while nobody writes', [], false],
 ])('a server does not wait for %s', async (_, settings, writes) => {
   const [admin, metrics] = await freePorts(2);
@@ -47,6 +52,7 @@ it.each([
   await client.create('/a');
   await expect.poll(() => get(metrics, '/metrics')).toContain('last_backup_timestamp_seconds 60.0');
 
+  await expect.poll(() => server.ask('dirs')).toMatch(/^datadir_size: [1-9]/);
   fs.writeFileSync(inFolder('stalled'), '');
   noteBackup('1970-01-01T00:02:00Z');
   for (let round = 0; round < 5; round++) {
@@ -55,11 +61,16 @@ it.each([
     expect(await get(admin, '/ready')).toContain('ready: standalone');
     expect(await get(admin, '/commands/snapshot')).not.toContain('turned off');
     for (const word of ['srvr', 'stat', 'mntr', 'ruok', 'isro', 'cons']) expect(await server.ask(word)).not.toBe('');
+    expect(await server.ask('dirs')).toMatch(/^datadir_size: [1-9]/);
+    expect(await server.ask('conf')).toMatch(/^dataDirSize=[1-9]/m);
+    expect(await get(admin, '/commands/dirs')).toMatch(/"datadir_size" : [1-9]/);
+    for (const name of ['srvr', 'stat'])
+      expect(await get(admin, `/commands/${name}`)).toMatch(/"data_dir_size" : [1-9]/);
     await sleep(100);
   }
   expect(fs.readFileSync(inFolder('blocking'), 'utf8')).toBe('');
   // Each waiting call takes one of the threads that the log's syncs need.
-  expect(fs.readFileSync(inFolder('waiting'), 'utf8')).toBe('statfs\n');
+  expect(fs.readFileSync(inFolder('waiting'), 'utf8')).toMatch(/^\w+\n$/);
 
   fs.rmSync(inFolder('stalled'));
   await expect.poll(() => get(metrics, '/metrics')).toContain('last_backup_timestamp_seconds 120.0');
