@@ -58,6 +58,14 @@ describe('readProperties', () => {
     ]);
   });
 
+  test.each([
+    ['continued lines', 'word, word, word, \\\n  '],
+    ['spaces', '    '],
+    ['backslashes', '\\\\\\\\'],
+  ])('reads 200,000 %s within the time of a test', (_, part) => {
+    expect(pairs(`a=x${part.repeat(200_000)}y\nb=2`).at(-1)).toEqual(['b', '2']);
+  });
+
   test('keeps the order of repeated keys', () => {
     expect(pairs('a=1\na=2')).toEqual([
       ['a', '1'],

@@ -19,7 +19,7 @@ const Reserve = {
   smallChange: 2,
   /** Whatever comes with a delete, or puts back what its session has deleted: a result, a follow-up, a dead letter. */
   finish: 3,
-  /** The parent of a lock. */
+  /** The parent of a lock. Also the first few small writes of any session, such as a new consumer's folder. */
   container: 4,
   /** A lock, a participant, a worker. */
   ephemeral: 5,
@@ -62,7 +62,7 @@ export class MemoryGuard {
   readonly #fullBytes: number;
   /** Where the reserves begin. A tree that was larger already has them too, or it could not drain. */
   #baseBytes: number;
-  /** What sessions have deleted of a nearly full tree, less what they have added since. */
+  /** What sessions have deleted of a nearly full tree, less what they have added. Negative only while it is full. */
   readonly #freedBytes = new Map<SessionId, number>();
 
   constructor(options: MemoryGuardOptions) {
@@ -79,15 +79,21 @@ export class MemoryGuard {
     const { changes, limitBytes, onRefused } = this.#options;
     const treeBytes = changes.memoryBytes;
     this.#baseBytes = Math.max(this.#fullBytes, Math.min(this.#baseBytes, treeBytes));
-    if (treeBytes < this.#fullBytes - limitBytes * RESERVES_SHARE) return undefined;
+    if (treeBytes < this.#fullBytes - limitBytes * RESERVES_SHARE) {
+      if (this.#freedBytes.size > 0) this.#freedBytes.clear();
+      return undefined;
+    }
     const effects = this.#effectsSince(mark);
     const lasting = sum(effects.filter(({ znode }) => !isEphemeralOutlook(znode)));
-    const freed = this.#freedBytes.get(session);
-    if (treeBytes > this.#fullBytes && sum(effects) > 0) {
-      const putsBack = freed !== undefined && lasting <= freed + SMALL_BYTES;
+    const freed = this.#freedBytes.get(session) ?? 0;
+    const isFull = treeBytes > this.#fullBytes;
+    if (isFull && sum(effects) > 0) {
+      const putsBack = freed > 0 && lasting <= freed + SMALL_BYTES;
       const least = Math.max(reserveOfWhole(effects), putsBack ? Reserve.finish : Reserve.none);
       const lacksRoom = (effect: Effect): boolean => {
-        const reserve = Math.max(least, this.#reserveOf(effect, session));
+        const own = this.#reserveOf(effect, session);
+        const isModest = own !== Reserve.none && !isEphemeralOutlook(effect.znode) && lasting <= freed + SMALL_BYTES;
+        const reserve = Math.max(least, own, isModest ? Reserve.container : Reserve.none);
         const reserveBytes = (limitBytes * RESERVES_SHARE * reserve) / Reserve.move;
         return effect.memoryBytes > 0 && (reserve === Reserve.none || treeBytes > this.#baseBytes + reserveBytes);
       };
@@ -101,8 +107,8 @@ export class MemoryGuard {
         return path;
       }
     }
-    const left = Math.min((freed ?? 0) - lasting, limitBytes * RESERVES_SHARE);
-    if (left > 0) this.#freedBytes.set(session, left);
+    const left = Math.min(freed - lasting, limitBytes * RESERVES_SHARE);
+    if (left > 0 || (left < 0 && isFull)) this.#freedBytes.set(session, left);
     else this.#freedBytes.delete(session);
     return undefined;
   }

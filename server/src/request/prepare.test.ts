@@ -431,6 +431,27 @@ describe('a quota', () => {
     expect(create('/b')).toMatchObject({ path: '/b' });
   });
 
+  it('counts the writes that are not applied yet, and forgets those of a multi that fails', () => {
+    rules = { ...rules, enforceQuota: true };
+    const creating = (path: string): MultiOperation => ({
+      type: OpCode.create,
+      request: { path, data: null, acl: OPEN_ACL, flags: 0 },
+    });
+    propose(operations.delete, { path: '/a/b', version: -1 });
+    expect(propose(operations.multi, [creating('/a/c'), creating('/a/d')])).toMatchObject({
+      txns: [{ path: '/a/c' }, refused(ErrorCode.QUOTA_EXCEEDED)],
+    });
+    expect(create('/a/b')).toMatchObject({ path: '/a/b' });
+    expect(create('/a/c')).toEqual(refused(ErrorCode.QUOTA_EXCEEDED));
+    expect(setData('12')).toMatchObject({ version: 1 });
+    expect(propose(operations.setData, { path: '/a', data: Buffer.from('12'), version: -1 })).toEqual(
+      refused(ErrorCode.QUOTA_EXCEEDED),
+    );
+    applyAll();
+    expect(changes.usage.size).toBe(0);
+    expect(changes.memoryBytes).toBe(database.tree.memoryBytes);
+  });
+
   it('takes the difference to the data that there will be, and goes before the version', () => {
     rules = { ...rules, enforceQuota: true };
     expect(setData('one')).toMatchObject({ version: 1 });

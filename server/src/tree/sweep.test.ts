@@ -45,6 +45,13 @@ describe('a container', () => {
     expect(swept(tree, { now: CREATED * 1000, neverUsedMsMax: 0 })).toEqual([]);
     expect(swept(tree, { now: CREATED + 300_000 })).toEqual(['/c']);
   });
+
+  it('that never had a child stays if it was created with data', () => {
+    const tree = new DataTree();
+    const stamp = { parentCversion: -1, zxid: toZxid(1n), time: CREATED };
+    tree.create({ path: '/c', data: Buffer.from('x'), acl: OPEN_ACL, owner: CONTAINER_OWNER, ...stamp });
+    expect(swept(tree, {})).toEqual([]);
+  });
 });
 
 describe('a container that has had a child', () => {

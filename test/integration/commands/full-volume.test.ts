@@ -14,6 +14,7 @@ const MIB = 1024 * 1024;
 const VOLUME_BYTES = 32 * MIB;
 const VALUE = Buffer.alloc(200_000, 1);
 const PURGES = 'autopurge.purgeInterval=1';
+const NO_PURGES = 'autopurge.purgeInterval=0';
 
 let folder: string;
 let spare: string;
@@ -81,7 +82,7 @@ async function write(treeBytes: number): Promise<unknown> {
 
 /** Leaves one log, the snapshot of an empty tree, and less room than the tree needs. */
 async function fill(): Promise<void> {
-  const server = await start();
+  const server = await start(NO_PURGES);
   const client = new ZooKeeper({ connectString: `127.0.0.1:${port}` });
   for (let i = 0; i < 10; i++) await client.create(`/${i}`, { data: VALUE });
   const writeOn = async (): Promise<never> => {
@@ -107,10 +108,10 @@ function expectFreed(): void {
 }
 
 it.each([1, 6, 13])('a server that purges outlasts a burst, with a tree of %d MiB in 32', async (mebibytes) => {
-  const server = await start(PURGES);
+  const server = await start();
   expect(await write(mebibytes * MIB), output()).toBeUndefined();
   await server.end('SIGKILL');
-  await start(PURGES);
+  await start();
   await expectAllWrites();
 });
 
@@ -136,7 +137,7 @@ it('cleanup leaves the log of a running server, and one that another program has
   const reader = fs.openSync(join(files, 'log.1'), 'r');
   expect(cleanup()).toMatch(refusal);
   fs.closeSync(reader);
-  const server = await start();
+  const server = await start(NO_PURGES);
   expect(cleanup()).toMatch(refusal);
   await server.end('SIGKILL');
   fs.rmSync(join(files, 'txnlog-synced'));

@@ -1,7 +1,9 @@
 /** The files of a server: where they are, when they are written, and what a restart makes of them. */
 import { mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CreateMode, OPEN_ACL, operations, toHex } from 'zookeeper-protocol-ts';
 import { StorageError, ZooKeeperServer, type ZooKeeperServerOptions } from 'zookeeper-server-ts';
@@ -56,9 +58,9 @@ async function untilFiles(dir: string, condition: (names: string[]) => boolean):
 describe('the files of a server', () => {
   it('begin with an empty snapshot, and get a log with the first transaction', async () => {
     await using server = await start();
-    expect(await filesIn('data')).toEqual(['snapshot.0']);
+    expect(await filesIn('data')).toEqual(['purge-from', 'snapshot.0']);
     await create(server, 1);
-    expect(await filesIn('data')).toEqual(['log.1', 'snapshot.0', 'txnlog-synced']);
+    expect(await filesIn('data')).toEqual(['log.1', 'purge-from', 'snapshot.0', 'txnlog-synced']);
   });
 
   it('lie in two folders when dataLogDir is another one, and are found there again', async () => {
@@ -66,7 +68,7 @@ describe('the files of a server', () => {
     const first = await start(options);
     await create(first, 2);
     await first.close();
-    expect(await filesIn('data')).toEqual(['snapshot.0']);
+    expect(await filesIn('data')).toEqual(['purge-from', 'snapshot.0']);
     expect(await filesIn('log')).toEqual(['log.1', 'txnlog-synced']);
     await using again = await start(options);
     expect(await childrenOf(again, '/')).toEqual(['n0', 'n1', 'zookeeper']);
@@ -145,11 +147,32 @@ describe('the files of a server', () => {
     expect(await childrenOf(again, '/')).toHaveLength(101);
   });
 
+  it('get a new snapshot at the close, if all were deleted', async () => {
+    const server = await start();
+    await create(server, 3);
+    await rm(join(folder, 'data', 'version-2', 'snapshot.0'));
+    await server.close();
+    await rm(join(folder, 'data', 'version-2', 'log.1'));
+    await rm(join(folder, 'data', 'version-2', 'txnlog-synced'));
+    await using again = await start();
+    expect(await childrenOf(again, '/')).toHaveLength(4);
+  });
+
+  it('are measured for a client that has already ended its direction', async () => {
+    await using server = await start({ fourLetterWords: new Set(['dirs']) });
+    expect(await text(connect(server.address).end('dirs'))).toMatch(/^datadir_size: [1-9]/);
+  });
+
   it('stop the start when a snapshot is all there is, and is damaged; nothing is changed', async () => {
     const server = await start();
     await server.close();
     await writeFile(join(folder, 'data', 'version-2', 'snapshot.0'), Buffer.from('ZKSN'));
     await expect(start()).rejects.toBeInstanceOf(StorageError);
-    expect(await filesIn('data')).toEqual(['snapshot.0']);
+    expect(await filesIn('data')).toEqual(['purge-from', 'snapshot.0']);
   });
+});
+
+it('a server without an address listens only on loopback', async () => {
+  await using server = await ZooKeeperServer.start({ dataDir: folder, clientPort: 0 });
+  expect(server.address.host).toBe('127.0.0.1');
 });

@@ -1,7 +1,9 @@
 /** Servers that purge, on volumes that hold a small part of what is written to them. */
 import { describe, expect, it } from 'vitest';
 import { ZooKeeper } from 'zookeeper-client-ts';
-import { Server } from 'zookeeper-server-ts';
+import { type Clock, type Disk, Server } from 'zookeeper-server-ts';
+import type { Answered, BackgroundDisk } from '../../../server/src/ports.ts';
+import { attempt } from '../../../server/src/storage/background.ts';
 import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { runSeeds, seeded } from '../../support/simulator/seeds.fixture.ts';
 import { World } from '../../support/simulator/world.ts';
@@ -10,6 +12,7 @@ const KB = 1000;
 const VOLUME_BYTES = 1000 * KB;
 const VALUE = Buffer.alloc(5 * KB);
 const PURGES = 'autopurge.purgeInterval=1';
+const NO_PURGES = 'autopurge.purgeInterval=0';
 const LOGS = 'version-2';
 const SNAPSHOTS = 'snapshots';
 
@@ -19,6 +22,26 @@ interface Layout {
   /** Gives the snapshots a volume of their own, of this size. */
   readonly snapshotVolumeBytes?: number;
   readonly zooCfg?: readonly string[];
+}
+
+/** As a real disk, it answers later, and its answers may be outdated by then. */
+function inBackground(disk: Disk, clock: Clock): Disk {
+  const later = <T>(call: () => T, done: Answered<T>): void => {
+    const outcome = attempt(call);
+    clock.soon(() => done(outcome));
+  };
+  const list = () => {
+    const names = disk.list();
+    const gone = { size: 0, readAt: () => new Uint8Array(), close: () => undefined };
+    const open = (name: string) => (disk.list().includes(name) ? disk.open(name) : gone);
+    return { list: () => names, open, usedBy: (name: string) => disk.usedBy?.(name) ?? 0 };
+  };
+  const background: BackgroundDisk = {
+    space: (done) => later(() => disk.space?.(), done),
+    list: (done) => later(list, done),
+    create: (name, done) => later(() => disk.open(name), done),
+  };
+  return { ...disk, background };
 }
 
 class Volumes {
@@ -45,7 +68,7 @@ class Volumes {
     }
   }
 
-  async start(names = this.names, purges = [PURGES]): Promise<this> {
+  async start(names = this.names, purges: readonly string[] = []): Promise<this> {
     const { snapshotVolumeBytes, zooCfg = [] } = this.#layout;
     const members = this.names.length === 1 ? [] : this.names.map((name, i) => `server.${i + 1}=${name}:2888:3888`);
     for (const name of names) {
@@ -56,7 +79,15 @@ class Volumes {
         ...{ myid: this.names.indexOf(name) + 1, preAllocSizeKiB: 64 },
         zooCfg: ['tickTime=500', 'initLimit=10', 'syncLimit=5', ...purges, ...members, ...zooCfg],
         onFailure: ({ message }) => this.stops.push(`${name}: ${message}`),
-        create: (options) => new Server({ ...options, ...(snapshotVolumeBytes !== undefined && apart) }),
+        create: (options) => {
+          const logDisk = inBackground(options.logDisk, options.clock);
+          const snapshotDisk = inBackground(apart.snapshotDisk, options.clock);
+          return new Server({
+            ...options,
+            logDisk,
+            ...(snapshotVolumeBytes !== undefined && { ...apart, snapshotDisk }),
+          });
+        },
       });
       this.#servers.set(name, server);
     }
@@ -93,6 +124,11 @@ class Volumes {
   snapshots(name = 's1'): string[] {
     const folder = this.#layout.snapshotVolumeBytes === undefined ? LOGS : SNAPSHOTS;
     return [...this.world.disk(name, folder).durableNames()].filter((file) => file.includes('snapshot.'));
+  }
+
+  /** The snapshots and logs in the folder of the log. */
+  files(name = 's1'): string[] {
+    return [...this.world.disk(name, LOGS).durableNames()].filter((file) => /^(log|snapshot)\./.test(file));
   }
 
   /** Another program takes all but so many bytes. */
@@ -184,11 +220,71 @@ describe('a server that purges', () => {
   });
 });
 
+describe('the files that a first start finds', () => {
+  /** A server that didn't purge has left several snapshots and logs. */
+  async function upgraded(capacityBytes: number, members = 1) {
+    const volumes = new Volumes({ members, zooCfg: ['snapCount=10', 'commitLogCount=1', 'snapshotSizeFactor=0'] });
+    for (const name of volumes.names) volumes.world.disk(name, LOGS).capacityBytes = capacityBytes;
+    await volumes.start(volumes.names, [NO_PURGES]);
+    await volumes.grow(5 * KB);
+    await writeRounds(volumes, 6);
+    const before = volumes.files();
+    expect(volumes.snapshots().length).toBeGreaterThan(4);
+    await volumes.start();
+    // The start adds a snapshot of what it has found.
+    return { volumes, found: [...before, ...volumes.snapshots()] };
+  }
+  async function writeRounds(volumes: Volumes, rounds: number): Promise<void> {
+    for (let round = 0; round < rounds; round++) await volumes.rewrite(50 * KB);
+  }
+
+  it('stay while later ones are purged within the hour, and go when the setting asks for it', async () => {
+    const { volumes, found } = await upgraded(50 * VOLUME_BYTES);
+    await volumes.world.runFor(3_500_000);
+    await writeRounds(volumes, 8);
+    const later = () => volumes.snapshots().filter((name) => !found.includes(name)).length;
+    expect(later()).toBeGreaterThan(6);
+    await volumes.world.runFor(100_000);
+    expect(later()).toBe(3);
+    await volumes.start();
+    expect(volumes.files()).toEqual(expect.arrayContaining(found));
+    await volumes.start(volumes.names, [PURGES]);
+    expect(volumes.files().filter((name) => found.includes(name))).toEqual([]);
+    expect(await volumes.versions()).toEqual([140]);
+  });
+
+  it('stay on a volume that is short of room, until writes need theirs', async () => {
+    const { volumes, found } = await upgraded(VOLUME_BYTES);
+    volumes.leave(62 * KB);
+    await volumes.start();
+    await volumes.rewrite(5 * KB);
+    expect(volumes.files()).toEqual(expect.arrayContaining(found));
+    await expectToOutlast(volumes, VOLUME_BYTES);
+    expect(volumes.files()).not.toContain('log.1');
+    expect(volumes.log.join()).toContain('the oldest files go');
+  });
+
+  it('are not sent to a member that has missed the purged logs behind them', { tags: ['long'] }, async () => {
+    const { volumes } = await upgraded(50 * VOLUME_BYTES, 3);
+    await writeRounds(volumes, 2);
+    volumes.powerLoss('s1');
+    for (let epoch = 0; epoch < 4; epoch++) {
+      await volumes.start(['s2', 's3']);
+      await writeRounds(volumes, 2);
+    }
+    await volumes.start(['s2', 's3']);
+    await volumes.start(['s1']);
+    expect(volumes.log.join()).toContain('s1: the leader sends a snapshot');
+    expect(volumes.log.join()).not.toMatch(/aside|another history/);
+    expect([volumes.stops, ...(await volumes.versions())]).toEqual([[], 160, 160, 160]);
+  });
+});
+
 /** Fills the volumes with one log each, as a server does that doesn't purge. */
 async function filled(layout: Layout): Promise<Volumes> {
   const volumes = new Volumes(layout);
   for (const [i, name] of volumes.names.entries()) volumes.world.disk(name, LOGS).capacityBytes += i * 30 * KB;
-  await volumes.start(volumes.names, []);
+  await volumes.start(volumes.names, [NO_PURGES]);
   await volumes.grow(10 * KB);
   const hasQuorum = () => volumes.stops.length < volumes.names.length / 2;
   for (let round = 0; round < 30 && hasQuorum(); round++) await volumes.rewrite(50 * KB);

@@ -89,6 +89,8 @@ export interface ClientWorldOptions {
   readonly retry: RetryPolicy;
   readonly faults?: readonly MessageFault[] | undefined;
   readonly logger?: Logger | undefined;
+  /** More lines for the server. */
+  readonly zooCfg?: readonly string[] | undefined;
   /** Whether the server makes offers. Default: unless SIM_OFFERS is off. */
   readonly hasOffers?: boolean | undefined;
   /** Names, addresses and an old server in the way, drawn from the seed. */
@@ -119,6 +121,7 @@ export class ClientWorld {
   constructor({
     seed = 1,
     hasOffers,
+    zooCfg = [],
     retry,
     faults,
     logger,
@@ -130,7 +133,7 @@ export class ClientWorld {
     this.world = new World({ seed, network: { chop: 'whole' } });
     const serverProcess = this.world.spawn('s1');
     this.server = startServer(serverProcess, {
-      zooCfg: [`tickTime=${TICK_MS}`, 'enforceQuota=true', ...settingsForOffers(hasOffers)],
+      zooCfg: [`tickTime=${TICK_MS}`, 'enforceQuota=true', ...settingsForOffers(hasOffers), ...zooCfg],
     });
     this.#process = this.world.spawn('c1', { usesPromises: true });
     this.#otherProcess = this.world.spawn('c2', { usesPromises: true });

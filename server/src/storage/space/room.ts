@@ -130,9 +130,9 @@ export class Room implements LogRoom {
     else done(null);
   }
 
-  /** Found files stay, unless not even a session's first write has room. */
+  /** Found files stay, unless the first writes lack room. Those may come before a snapshot can replace the last log. */
   #mayReclaim(budget: Budget): boolean {
-    if (!budget.isTight || !budget.fitsSnapshot || !fits(0, budget)) return budget.isTight;
+    if (!budget.isTight || !budget.fitsSnapshot || !fits(budget.gainBytesMin, budget)) return budget.isTight;
     return !this.#keepsFoundFiles(this.#options);
   }
 
