@@ -175,7 +175,7 @@ it('without a spare folder, a start and cleanup keep every file, and their advic
 
 /** One run of a server, which leaves a snapshot of the run before, and a log with so many new znodes. */
 async function run(count: number, data: Buffer): Promise<void> {
-  const server = await start();
+  const server = await start(NO_PURGES);
   await using client = await connect(`127.0.0.1:${port}`);
   const from = (await client.getChildren('/')).length - 1;
   for (let i = from; i < from + count; i++) await client.create(`/${i}`, { data });
