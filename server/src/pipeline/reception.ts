@@ -81,16 +81,12 @@ export class Reception {
     }
   }
 
-  answer(connection: ClientConnection, word: FourLetterWord): void {
-    const { server, config } = this.#options;
-    if (wordShowsFolders(word.word, config)) measureFolders(server.view(), () => this.#answerNow(connection, word));
-    else this.#answerNow(connection, word);
-  }
-
-  #answerNow(connection: ClientConnection, word: FourLetterWord): void {
-    const { server, refusals } = this.#options;
+  answer(connection: ClientConnection, word: FourLetterWord, { isMeasured = false } = {}): void {
+    const { server, config, refusals } = this.#options;
     let text = `${word.word} failed: see the server's log\n`;
     try {
+      if (!isMeasured && wordShowsFolders(word.word, config))
+        return measureFolders(server.view(), () => this.answer(connection, word, { isMeasured: true }));
       text = answerFourLetterWord(word, server.view());
     } catch (thrown) {
       // A word only reads the state, so its failure leaves the server intact.
