@@ -254,6 +254,8 @@ export interface AdminServerConfig {
   readonly idleTimeoutMs: Millis;
   /** Whether a standalone server starts without its AdminServer if the port is taken. Default: false. */
   readonly isOptional?: boolean;
+  /** Whether other machines and web pages get only probes and counts. Default: false; in a zoo.cfg, true without `admin.serverAddress`. */
+  readonly keepsDetailsLocal?: boolean;
   /** Makes the port HTTPS (`admin.forceHttps`). Default: plain HTTP. */
   readonly tls?: ServerTlsOptions | undefined;
   /** Decides which certificates are x509 identities (`ssl.trustStore.*`). Default: that of the option `tls`. */
@@ -271,6 +273,7 @@ export interface AdminServerConfig {
 /** Apache ZooKeeper's defaults. */
 export const ADMIN_SERVER_DEFAULTS: AdminServerConfig = {
   host: '0.0.0.0',
+  keepsDetailsLocal: true,
   port: 8080,
   commandUrl: '/commands',
   idleTimeoutMs: 30_000,

@@ -45,7 +45,10 @@ const OF_ZOOKEEPER: readonly [string, Reader<ConfigDraft>][] = [
   ['admin.forceHttps', lenientFlag((draft, value) => (draft.adminForcesHttps = value))],
   ['admin.needClientAuth', lenientFlag((draft, value) => (draft.adminNeedsClientAuth = value))],
   ['admin.portUnification', lenientFlag((draft, value) => setAdmin(draft, { portUnification: value }))],
-  ['admin.serverAddress', anyText((draft, value) => setAdmin(draft, { host: hostOf(value) }))],
+  [
+    'admin.serverAddress',
+    anyText((draft, value) => setAdmin(draft, { host: hostOf(value), keepsDetailsLocal: false })),
+  ],
   ['admin.serverPort', lenientNumber((draft, value) => setAdmin(draft, { port: value }))],
   ['admin.commandURL', anyText((draft, value) => setAdmin(draft, { commandUrl: value.replace(/\/+$/, '') }))],
   ['admin.idleTimeout', lenientNumber((draft, value) => setAdmin(draft, { idleTimeoutMs: Math.max(value, 0) }))],
