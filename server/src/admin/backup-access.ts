@@ -48,16 +48,21 @@ export function identify(caller: Caller, config: ServerView['config'], hash: Has
 const NEEDED = [Permission.CREATE, Permission.DELETE, Permission.READ, Permission.WRITE, Permission.ADMIN];
 
 /**
- * Requires every permission on the root (ZOOKEEPER-4964). An open root proves nothing, so it admits only the super
- * user. Apache ZooKeeper then accepts any password.
+ * Admits only the super user if there is one, because any client can make an open root its own.
+ * Otherwise it requires every permission on the root (ZOOKEEPER-4964). An open root proves nothing, so it admits nobody.
+ * Apache ZooKeeper then accepts any password.
  * @throws CommandRefusal
  */
-export function authorize(identities: readonly Id[], { database: { tree } }: ServerView): void {
+export function authorize(identities: readonly Id[], { config, database: { tree } }: ServerView): void {
   if (identities.includes(SUPERUSER)) return;
+  if (config.superDigest || config.x509SuperUser || config.sasl?.superUsers?.length) {
+    const settings = 'DigestAuthenticationProvider.superDigest or X509AuthenticationProvider.superUser';
+    throw new CommandRefusal(403, `Not authorized: log in as the super user of ${settings}`);
+  }
   const root = tree.find('/');
   const acl = root === undefined ? [] : tree.aclOf(root);
   if (isAllowed(acl, Permission.ADMIN, { identities: [], isSuperuser: false }))
-    throw new CommandRefusal(403, 'Not authorized: / is open to anyone. Set its ACL, or log in as the super user');
+    throw new CommandRefusal(403, 'Not authorized: / is open to anyone. Set its ACL, or configure a super user');
   if (!NEEDED.every((permission) => isAllowed(acl, permission, { identities, isSuperuser: false })))
     throw new CommandRefusal(403, 'Not authorized');
 }

@@ -3,12 +3,14 @@ import type { Socket } from 'node:net';
 import { shareClasses, toError } from 'zookeeper-protocol-ts/internal';
 import { commandLinks, runCommand } from '../admin/commands.ts';
 import { failureText } from '../admin/failure-text.ts';
+import { toJson } from '../admin/json.ts';
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from '../admin/prometheus.ts';
 import { whyNotReady } from '../admin/readiness.ts';
 import type { ServerView } from '../admin/server-view.ts';
 import { type AdminServerConfig, isAnyAddress, type PrometheusConfig } from '../config/config.ts';
 import { RateLimitedLog } from '../connection/rate-limited-log.ts';
 import type { Address, RunLog } from '../ports.ts';
+import { mayRun, ONLY_LOCAL } from './http/command-access.ts';
 import { uncontained } from './http/containment.ts';
 import { endAsFailed } from './http/failed-request.ts';
 import * as realTimers from './time/real-timers.ts';
@@ -18,7 +20,7 @@ import type { VolumeReader } from './volume-reader.ts';
  * The HTTP endpoints for admin commands and Prometheus metrics (Apache ZooKeeper's `JettyAdminServer` and
  * `PrometheusMetricsProvider`). They accept plain GET requests, and `admin/` produces the responses.
  *
- * As in Apache ZooKeeper, there is no login: anyone who reaches the port can run commands and reset statistics.
+ * As in Apache ZooKeeper, there is no login. `http/command-access.ts` decides who may run which command.
  * Responses contain no znode data. The exceptions are `snapshot` and `restore`, in `backup-http.ts`.
  */
 
@@ -50,13 +52,15 @@ export async function startAdminServer(
   intercept?: Intercept,
 ): Promise<HttpEndpoint> {
   const { commandUrl } = config;
-  const route = ({ pathname, searchParams }: URL): Answer | undefined => {
+  const route: Route = ({ pathname, searchParams }, request) => {
     if (pathname === commandUrl || pathname === `${commandUrl}/`) {
       return { contentType: 'text/html; charset=utf-8', body: commandLinks(commandUrl) };
     }
     if (pathname === READY_PATH) return readiness(view());
     if (!pathname.startsWith(`${commandUrl}/`)) return undefined;
     const name = pathname.slice(commandUrl.length + 1);
+    if (!mayRun(name, request, config))
+      return { status: 403, contentType: 'application/json', body: toJson({ command: name, error: ONLY_LOCAL }) };
     return { contentType: 'application/json', body: runCommand(name, new Map(searchParams), view()) };
   };
   try {
@@ -120,7 +124,7 @@ interface Answer {
 }
 
 /** Returns the response for a URL, or undefined for 404. */
-type Route = (url: URL) => Answer | Promise<Answer> | undefined;
+type Route = (url: URL, request: IncomingMessage) => Answer | Promise<Answer> | undefined;
 
 /** Sees each request before the route. Returns true if it answers the request itself. */
 export type Intercept = (request: IncomingMessage, response: ServerResponse) => boolean;
@@ -236,7 +240,7 @@ async function respond(request: IncomingMessage, response: ServerResponse, route
   }
   const url = URL.canParse(request.url ?? '', 'http://admin') ? new URL(request.url ?? '', 'http://admin') : undefined;
   if (url === undefined) return end(response, 400, { contentType: 'text/plain', body: 'not a URL\n' });
-  const answer = await route(url);
+  const answer = await route(url, request);
   if (answer === undefined) return end(response, 404, { contentType: 'text/plain', body: 'nothing is here\n' });
   end(response, answer.status ?? 200, answer);
 }

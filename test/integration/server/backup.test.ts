@@ -208,9 +208,23 @@ describe('access', () => {
   const bob = (perms: number) => ({ perms, id: { scheme: 'digest', id: 'bob:ikIaKsbtGweaHnb/jKn7OHqbunM=' } });
   const ip = (id: string) => ({ perms: 31, id: { scheme: 'ip', id } });
 
-  it('needs all permissions on a root that is not open', async () => {
-    const server = await start(...UNLIMITED, 'skipACL=yes');
-    const [client, backup] = [await server.connect(), await backUp(server)];
+  const WITHOUT_SUPER = UNLIMITED.filter((line) => !line.includes('superDigest'));
+
+  it.each([ENABLED[2], 'X509AuthenticationProvider.superUser=CN=root', 'superUser=root'])(
+    'is refused to the owner of the root, if there is a super user: %s',
+    async (setting = '') => {
+      const sasl = ['authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider'];
+      const server = await start(...WITHOUT_SUPER, setting, ...(setting === 'superUser=root' ? sasl : []));
+      await (await server.connect()).setACL('/', [...READ_ACL, bob(31)]);
+      expect((await call(server, 'snap', 'digest bob:pw')).status).toBe(403);
+      expect(await restore(server, Buffer.alloc(1), 'digest bob:pw')).toMatch(/^403 .*log in as the super user/);
+    },
+  );
+
+  it('needs all permissions on a root that is not open, if there is no super user', async () => {
+    const backup = await backUp(await start(...UNLIMITED));
+    const server = await start(...WITHOUT_SUPER, 'skipACL=yes');
+    const client = await server.connect();
     for (const [acl, authorization, status] of [
       [OPEN_ACL, 'digest bob:pw', 403],
       [[...OPEN_ACL, bob(31)], 'digest bob:pw', 403],

@@ -1,11 +1,16 @@
 /** The guards of a server on real sockets and files: watch limits as a client sees them, secrets, file modes. */
+
+import { once } from 'node:events';
 import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { get as httpGet, IncomingMessage } from 'node:http';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { connect, EventType, type WatchedEvent, ZooKeeper } from 'zookeeper-client-ts';
 import { parseZooCfg, ZooKeeperServer, type ZooKeeperServerOptions } from 'zookeeper-server-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { mayRun } from '../../../server/src/node/http/command-access.ts';
 import { WATCHED_PATH_BYTES } from '../../../server/src/watch/watch-table.ts';
 import { RawConnection } from '../../support/server/raw-connection.ts';
 
@@ -87,8 +92,48 @@ describe('the AdminServer', () => {
     expect(shown).not.toMatch(/hush|open to other machines/);
   });
 
-  it('warns at the start if other machines can reach it', async () => {
-    await using _ = await start(configOf().config);
+  /** The commands that answer a caller with these headers. Those for backups have a login of their own. */
+  async function answered({ adminAddress }: ZooKeeperServer, headers: Record<string, string>): Promise<string[]> {
+    const ask = async (path: string): Promise<IncomingMessage> =>
+      (await once(httpGet({ host: '127.0.0.1', port: adminAddress?.port, path, headers }), 'response'))[0];
+    expect((await ask('/ready')).resume().statusCode).toBe(200);
+    const names: string[] = [];
+    for (const [, name = ''] of (await text(await ask('/commands'))).matchAll(/href="\/commands\/(.*?)"/g))
+      if ((await ask(`/commands/${name}`)).resume().statusCode === 200) names.push(name);
+    return names;
+  }
+
+  const STRANGERS: Record<string, string>[] = [
+    { host: 'page.example:8080' },
+    { host: '127.0.0.1.page.example' },
+    { origin: 'http://page.example' },
+    { origin: 'null' },
+    { 'sec-fetch-site': 'cross-site' },
+    { 'x-forwarded-for': '192.0.2.2' },
+  ];
+
+  it('gives foreign pages and proxies only probes and counts, and a local caller all', async () => {
+    await using server = await start(configOf().config);
+    const harmless = ['dirs', 'is_read_only', 'last_snapshot', 'monitor', 'ruok', 'server_stats', 'watch_summary'];
+    for (const headers of STRANGERS) expect(await answered(server, headers)).toEqual(harmless);
+    for (const host of ['localhost:8080', '127.0.0.1', '[::1]:80', hostname()])
+      expect(await answered(server, { host })).toContain('dump');
+    expect(lines.join()).not.toContain('open to other machines');
+  });
+
+  it('gives another machine only probes and counts, whatever host it names', () => {
+    const from = (remoteAddress: string) =>
+      Object.assign(new IncomingMessage(Object({ remoteAddress, localAddress: '::ffff:192.0.2.1' })), {
+        headers: { host: 'localhost' },
+      });
+    const admin = configOf().config.admin ?? expect.unreachable();
+    expect(['dump', 'ruok'].map((name) => mayRun(name, from('::ffff:192.0.2.2'), admin))).toEqual([false, true]);
+    expect(mayRun('dump', from('::ffff:192.0.2.1'), admin)).toBe(true);
+  });
+
+  it('gives everybody all, and warns at the start, if admin.serverAddress opens it', async () => {
+    await using server = await start(configOf('admin.serverAddress=0.0.0.0').config);
+    for (const headers of STRANGERS) expect(await answered(server, headers)).toContain('dump');
     expect(lines).toContainEqual(expect.stringMatching(/open to other machines.*admin\.serverAddress/));
   });
 });
