@@ -16,6 +16,7 @@ import { argumentsOf, commandTable, helpLines, PROGRAM_USAGE } from './commands/
 import { HistoryFile, historyPath } from './history-file.ts';
 import { Interruption } from './interruption.ts';
 import { type Invocation, type OutputForm, parseInvocation } from './invocation.ts';
+import { allowFolderFor } from './missing-folder.ts';
 import { jsonPrinter, type Printer, rawPrinter, textPrinter } from './printer.ts';
 import { type ProcessTerminal, processTerminal } from './process-terminal.ts';
 import { Shell } from './shell.ts';
@@ -62,7 +63,9 @@ async function run(invocation: Invocation, terminal: ProcessTerminal, extra: Com
       terminal.error.write(`${invocation.problem}\nusage: ${PROGRAM_USAGE}\n`);
       return ExitCode.BAD_INVOCATION;
     case 'shell': {
-      const command = extra[invocation.command[0] ?? ''];
+      const [name = ''] = invocation.command;
+      const command = extra[name];
+      allowFolderFor(name, invocation.options.connectString);
       if (command?.kind === 'program') return runProgram(invocation, terminal, command);
       if (command?.kind === 'client') return runAlone(invocation, terminal, command);
       return runShell(invocation, terminal, extra);
@@ -81,6 +84,7 @@ async function runShell(invocation: ShellInvocation, terminal: ProcessTerminal, 
   const printerFor = (form: OutputForm) => toPrinter({ ...invocation, form }, terminal, signal);
   await using shell = new Shell(options, printer, { readInput, extra, printerFor });
   signal.addEventListener('abort', () => void shell.close());
+  let isScript = false;
   if (await shell.isReady()) {
     if (command.length > 0) {
       await shell.run(command);
@@ -91,11 +95,12 @@ async function runShell(invocation: ShellInvocation, terminal: ProcessTerminal, 
         await readCommands(shell, terminal, { signal, history, onInterrupt: () => interruption.interrupt('SIGINT') });
       } else {
         await runLines(shell, terminal.input, signal);
+        isScript = true;
       }
     }
   }
   await shell.close();
-  return interruption.exitCode ?? shell.exitCode;
+  return interruption.exitCode ?? (isScript && shell.hasFailed ? ExitCode.FAILED : shell.exitCode);
 }
 
 /** A command with a client of its own needs no shell, which would open a second session. */

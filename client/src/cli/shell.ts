@@ -18,6 +18,7 @@ import { splitLine } from './commands/command-line.ts';
 import { argumentsOf, type CommandTable, commandTable, helpLines, usageLines, usageOf } from './commands/commands.ts';
 import type { ShellOptions } from './commands/shell-options.ts';
 import { readLongOptions } from './long-options.ts';
+import { allowFolderFor } from './missing-folder.ts';
 import { permissionHint } from './permission-hint.ts';
 import type { Printer } from './printer.ts';
 
@@ -41,6 +42,8 @@ export interface ShellMachine {
 
 export class Shell implements ShellAccess, AsyncDisposable {
   printsWatches = true;
+  /** Whether any command has failed so far. */
+  hasFailed = false;
   readonly commands: CommandTable;
   readonly #options: ShellOptions;
   readonly #printer: Printer;
@@ -205,6 +208,8 @@ export class Shell implements ShellAccess, AsyncDisposable {
     }
     const typed = argumentsOf(name, command, rest);
     if (command.kind === 'shell') return command.run(typed, this);
+    // The refusal of an attempt that is still under way would fail the command.
+    if (allowFolderFor(name, this.#connectString)) await this.connect();
     const zookeeper = this.#zookeeper;
     if (zookeeper.state === 'CLOSED' || zookeeper.state === 'AUTH_FAILED') throw notConnected();
     const { readInput } = this.#machine;
@@ -241,6 +246,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
     const detail = hint ?? this.#zookeeper.authFailure?.message;
     const failure = detail === undefined ? plain : { ...plain, message: `${plain.message}\n${detail}` };
     this.#exitCode = failure.exitCode;
+    this.hasFailed = true;
     printer.failure(failure, failure.exitCode === ExitCode.COMMAND_NOT_FOUND ? usageLines(this.commands) : []);
   }
 

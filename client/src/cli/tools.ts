@@ -4,4 +4,5 @@ export { decodeText, isMisread, NOT_UTF8, OWN_VERSION as VERSION } from 'zookeep
 export { toHostList } from '../ensemble/ensemble-config.ts';
 export { hostName, parseConnectString } from '../session/connect-string.ts';
 export { withTls } from '../tls/tls-transport.ts';
+export { refuseMissingFolder } from './missing-folder.ts';
 export { readClientConfiguration } from './read-client-configuration.ts';

@@ -232,6 +232,13 @@ describe('for scripts, zkcli', () => {
 });
 
 describe('lines from a pipe', () => {
+  it.each(['get /none', 'no-such-command'])(
+    'give the exit code 1 after %j, though a good line follows',
+    async (bad) => {
+      expect(await pipe(bad, 'version')).toMatchObject({ code: 1, out: [expect.stringContaining('CLI version')] });
+    },
+  );
+
   it('are greeted, and done in one session, which is closed behind them', async () => {
     const { said, ended, child } = start('-server', server.connectString);
     child.stdin.end('create -e /e x\ngetEphemerals\nget /none\n');

@@ -1,5 +1,6 @@
 /** The commands and the consoles with a `file:` string, and the manual's move to an ensemble. */
 // @module-tag long
+import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -19,6 +20,29 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       const host = await startUntil('connected', connecting());
       const get = command('zkcli', '-server', 'file:./data#/app', '--raw', 'get', '/');
       expect([await get.exited, get.stdout, get.stderr, hostPid()]).toEqual([0, 'hello', '', host.pid]);
+    });
+
+    it('is not created by a command that adds no znode', async (test) => {
+      const { command, data } = newPlace(test);
+      for (const words of ['ls /', 'get /', 'stat /', 'delete /a', 'set /a b', 'jobs', 'schedule /a']) {
+        const zkcli = command('zkcli', '-server', 'file:./data', ...words.split(' '));
+        expect([await zkcli.exited, zkcli.stderr], words).toEqual([1, expect.stringContaining('it does not exist')]);
+      }
+      const web = command('zkconsole', 'file:./data', '--port', '0');
+      await web.prints(/token=\w+/);
+      const caller = new Caller(/http\S+/.exec(web.stdout + web.stderr)?.[0] ?? '');
+      await expect.poll(() => caller.read('/')).toContain('it does not exist');
+      expect(existsSync(data)).toBe(false);
+      expect(await command('zkcli', '-server', 'file:./data', 'create', '/a', 'b').exited).toBe(0);
+      await expect.poll(() => caller.read('/a')).toBe('b');
+    });
+
+    it('is created by the first line of a script that adds a znode', (test) => {
+      const { cwd, data } = newPlace(test);
+      const words = [join(cwd, '../node_modules/curator-ts/dist/zkcli.js'), '-server', 'file:./data', '--raw'];
+      const script = (input: string) => spawnSync(process.execPath, words, { cwd, input, encoding: 'utf8' });
+      expect([script('ls /\n').status, existsSync(data)]).toEqual([1, false]);
+      expect(script('create /a hello\nget /a\n')).toMatchObject({ status: 0, stdout: '/a\nhello\n', stderr: '' });
     });
 
     it('keeps the lock of a killed zkcli until its timeout, because its command may still run', async (test) => {
