@@ -9,15 +9,21 @@ const allowed = new Set<string>();
 
 const isRefused = (folder: string): boolean => !allowed.has(folder) && !existsSync(folder);
 
-/** Call it before a command runs. Returns true if the command lifts the refusal of its folder. */
-export function allowFolderFor(command: string, connectString: string): boolean {
+/** The folder that the string names, if it is refused. */
+export function missingFolderOf(connectString: string): string | undefined {
   const [named] = splitFolderString(connectString) ?? [];
-  if (named === undefined || !CREATING.includes(command) || !isRefused(toFolderPath(named))) return false;
-  allowed.add(toFolderPath(named));
-  return true;
+  const folder = named && toFolderPath(named);
+  return folder && isRefused(folder) ? folder : undefined;
+}
+
+/** Call it before a command runs. */
+export function allowFolderFor(command: string, connectString: string): void {
+  const folder = missingFolderOf(connectString);
+  if (folder !== undefined && CREATING.includes(command)) allowed.add(folder);
 }
 
 /** @throws FolderError */
-export function refuseMissingFolder(folder: string): void {
-  if (isRefused(folder)) throw toFolderError(folder, 'it does not exist. Check the path, or create the folder first');
+export function refuseMissingFolder(folder: string | undefined): void {
+  if (folder !== undefined && isRefused(folder))
+    throw toFolderError(folder, 'it does not exist. Check the path, or create the folder first');
 }

@@ -18,7 +18,7 @@ import { splitLine } from './commands/command-line.ts';
 import { argumentsOf, type CommandTable, commandTable, helpLines, usageLines, usageOf } from './commands/commands.ts';
 import type { ShellOptions } from './commands/shell-options.ts';
 import { readLongOptions } from './long-options.ts';
-import { allowFolderFor } from './missing-folder.ts';
+import { allowFolderFor, missingFolderOf, refuseMissingFolder } from './missing-folder.ts';
 import { permissionHint } from './permission-hint.ts';
 import type { Printer } from './printer.ts';
 
@@ -56,7 +56,8 @@ export class Shell implements ShellAccess, AsyncDisposable {
     if (event.type !== EventType.None) this.#printEvent(event);
   };
   #connectString: string;
-  #zookeeper: ZooKeeper;
+  /** For a missing folder it opens late, because the first command may create that. */
+  #session: ZooKeeper | undefined;
   /** Those of the present session. */
   #identities: readonly Identity[] = [];
   #exitCode: ExitCode = ExitCode.OK;
@@ -73,7 +74,17 @@ export class Shell implements ShellAccess, AsyncDisposable {
     this.commands = commandTable(machine.extra);
     this.#connectString = options.connectString;
     printer.greet(`Connecting to ${options.connectString}`);
-    this.#zookeeper = this.#open();
+    this.#begin();
+  }
+
+  get #zookeeper(): ZooKeeper {
+    this.#session ??= this.#open();
+    return this.#session;
+  }
+
+  #begin(): void {
+    parseConnectString(this.#connectString);
+    this.#session = missingFolderOf(this.#connectString) === undefined ? this.#open() : undefined;
   }
 
   /** The exit code of the last command. */
@@ -154,10 +165,10 @@ export class Shell implements ShellAccess, AsyncDisposable {
    */
   async close(): Promise<void> {
     this.printsWatches = false;
-    const zookeeper = this.#zookeeper;
-    const late = zookeeper.clock.after(CLOSE_PATIENCE_MS, () => zookeeper.abandon());
+    const zookeeper = this.#session;
+    const late = zookeeper?.clock.after(CLOSE_PATIENCE_MS, () => zookeeper.abandon());
     await this.quit();
-    late.cancel();
+    late?.cancel();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -168,11 +179,11 @@ export class Shell implements ShellAccess, AsyncDisposable {
 
   async connect(connectString = this.#connectString): Promise<void> {
     parseConnectString(connectString);
-    await this.#zookeeper.close();
+    await this.#session?.close();
     if (this.isOver) throw notConnected();
     this.#connectString = connectString;
     this.#identities = [];
-    this.#zookeeper = this.#open();
+    this.#begin();
     if (this.#options.waitsForConnection) await this.#untilConnected();
   }
 
@@ -183,7 +194,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
 
   async quit(): Promise<void> {
     this.#end.abort(notConnected());
-    await this.#zookeeper.close();
+    await this.#session?.close();
   }
 
   async redo(index: number): Promise<Answer> {
@@ -208,8 +219,8 @@ export class Shell implements ShellAccess, AsyncDisposable {
     }
     const typed = argumentsOf(name, command, rest);
     if (command.kind === 'shell') return command.run(typed, this);
-    // The refusal of an attempt that is still under way would fail the command.
-    if (allowFolderFor(name, this.#connectString)) await this.connect();
+    allowFolderFor(name, this.#connectString);
+    refuseMissingFolder(missingFolderOf(this.#connectString));
     const zookeeper = this.#zookeeper;
     if (zookeeper.state === 'CLOSED' || zookeeper.state === 'AUTH_FAILED') throw notConnected();
     const { readInput } = this.#machine;
@@ -243,7 +254,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
   /** Prints a failure and sets the exit code. @throws the error itself if it is unexpected */
   fail(error: unknown, hint?: string, printer = this.#printer): void {
     const plain = toFailure(error);
-    const detail = hint ?? this.#zookeeper.authFailure?.message;
+    const detail = hint ?? this.#session?.authFailure?.message;
     const failure = detail === undefined ? plain : { ...plain, message: `${plain.message}\n${detail}` };
     this.#exitCode = failure.exitCode;
     this.hasFailed = true;

@@ -235,7 +235,7 @@ describe('lines from a pipe', () => {
   it.each(['get /none', 'no-such-command'])(
     'give the exit code 1 after %j, though a good line follows',
     async (bad) => {
-      expect(await pipe(bad, 'version')).toMatchObject({ code: 1, out: [expect.stringContaining('CLI version')] });
+      expect(await pipe(bad, 'ls /zookeeper')).toMatchObject({ code: 1, out: ['[config, quota]'] });
     },
   );
 
@@ -299,7 +299,7 @@ describe('lines from a pipe', () => {
       'absolute path is /zookeeper/quota/q/a/zookeeper_limits',
       'quota for /q/a does not exist.',
     ]);
-    expect(code).toBe(0);
+    expect(code).toBe(1);
   });
 
   it('set rights on one znode or a whole tree, and tell which znodes refused', async () => {
@@ -326,7 +326,7 @@ describe('lines from a pipe', () => {
       'version No is not valid : /r',
       'Unknown perm type: z',
     ]);
-    expect(code).toBe(0);
+    expect(code).toBe(1);
   });
 
   it('delete trees in batches, and say when something is left', async () => {

@@ -42,7 +42,11 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       const words = [join(cwd, '../node_modules/curator-ts/dist/zkcli.js'), '-server', 'file:./data', '--raw'];
       const script = (input: string) => spawnSync(process.execPath, words, { cwd, input, encoding: 'utf8' });
       expect([script('ls /\n').status, existsSync(data)]).toEqual([1, false]);
-      expect(script('create /a hello\nget /a\n')).toMatchObject({ status: 0, stdout: '/a\nhello\n', stderr: '' });
+      expect(script('create /a hello\nget /a\n')).toMatchObject({
+        status: 0,
+        stdout: 'hello\n',
+        stderr: 'Created /a\n',
+      });
     });
 
     it('keeps the lock of a killed zkcli until its timeout, because its command may still run', async (test) => {

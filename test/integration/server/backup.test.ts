@@ -3,7 +3,7 @@
 // @uncompiled: it spies on the exports of a module.
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, chmodSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { appendFileSync, chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:net';
 import { userInfo } from 'node:os';
@@ -213,8 +213,12 @@ describe('access', () => {
   it.each([ENABLED[2], 'X509AuthenticationProvider.superUser=CN=root', 'superUser=root'])(
     'is refused to the owner of the root, if there is a super user: %s',
     async (setting = '') => {
-      const sasl = ['authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider'];
-      const server = await start(...WITHOUT_SUPER, setting, ...(setting === 'superUser=root' ? sasl : []));
+      const server = await ConfiguredServer.alone(...WITHOUT_SUPER, setting);
+      const jaas = join(server.folder, 'jaas');
+      writeFileSync(jaas, 'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_root="pw"; };');
+      vi.stubEnv('SERVER_JVMFLAGS', `-Djava.security.auth.login.config=${jaas}`);
+      onTestFinished(() => void vi.unstubAllEnvs());
+      await server.start();
       await (await server.connect()).setACL('/', [...READ_ACL, bob(31)]);
       expect((await call(server, 'snap', 'digest bob:pw')).status).toBe(403);
       expect(await restore(server, Buffer.alloc(1), 'digest bob:pw')).toMatch(/^403 .*log in as the super user/);
