@@ -1,7 +1,10 @@
 import { INSTANCE_HEADER } from '../src/api.ts';
 
-/** Names this tab in the back end. Over plain HTTP, browsers have no `randomUUID`. */
-const page = crypto.getRandomValues(new Uint32Array(4)).join('-');
+/** Over plain HTTP, browsers have no `randomUUID`. */
+export const randomId = (): string => crypto.getRandomValues(new Uint32Array(4)).join('-');
+
+/** Names this tab in the back end. */
+const page = randomId();
 
 /** Of a mounted console: the process that serves this tab. Empty while any may. */
 let instance = '';

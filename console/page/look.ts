@@ -12,6 +12,8 @@ export interface Look<Details = unknown> {
   readonly tone: string;
   /** The role of an active member, such as `Leader`. */
   readonly activeRole?: string;
+  /** Begins the advice on how to end an active member's turn, such as `To free the lock`. */
+  readonly toFree?: string;
   /** The badge of a card. */
   summaryOf?(recipe: Recipe<Details>): string;
   /** The badge's tone class, if it is more than a figure. */

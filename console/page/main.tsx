@@ -3,6 +3,7 @@ import type { Hello } from '../src/api.ts';
 import { messageOf } from '../src/wording.ts';
 import { App } from './app.tsx';
 import { call } from './call.ts';
+import { keepFocus } from './focus.ts';
 import { Notice } from './part/controls.tsx';
 import { restoreTheme } from './theme.ts';
 import { Gate, SignInForm } from './view/sign-in.tsx';
@@ -39,4 +40,5 @@ addEventListener('pagehide', () => call('leave', {}, { keepalive: true }).catch(
 if (new URLSearchParams(location.search).has('token'))
   history.replaceState(null, '', location.pathname + location.hash);
 restoreTheme();
+keepFocus(root);
 void start();

@@ -352,3 +352,16 @@ export interface Action {
   readonly id: string;
   readonly state: string;
 }
+
+/** What the user confirms: the answer to `plan`, and to a `write` that would do more than was confirmed. */
+export interface Question {
+  readonly effects: readonly string[];
+  /** Goes back with the `write`. */
+  readonly scope: string;
+}
+
+/** The status of a refused save: the data is no longer that which the user saw. */
+export const CONFLICT_STATUS = 412;
+
+/** Ends a refusal. The page replaces it if the answer to an earlier attempt was lost. */
+export const NOTHING_WRITTEN = 'Nothing was written.';

@@ -8,6 +8,7 @@ export const look: Look = {
   icon: ICONS.crown,
   tone: 'violet',
   activeRole: 'Leader',
+  toFree: 'To get another leader',
   summaryOf: waitersOf,
   Body: (props) => <Line {...props} nobody="Nobody leads" />,
 };

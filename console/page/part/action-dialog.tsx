@@ -1,7 +1,6 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Action } from '../../src/api.ts';
-import { call } from '../call.ts';
-import { Confirmation } from './confirmation.tsx';
+import { Confirmation, useWriting } from './confirmation.tsx';
 import { Dialog, useAction } from './controls.tsx';
 
 export interface Offer {
@@ -28,16 +27,16 @@ export function ActionDialog({
   onClose(): void;
 }) {
   const { run, isBusy, failure } = useAction();
-  const [effects, setEffects] = useState<string[]>();
+  const writing = useWriting(ensemble.index);
+  const { proposal } = writing;
   const [id, setId] = useState(action.id);
-  const body = { ensemble: ensemble.index, edit: { ...action, id } };
   useLayoutEffect(() => {
     // The user must never confirm the effects of another choice.
-    setEffects(undefined);
-    void run(() => call<string[]>('plan', body).then(setEffects));
+    writing.withdraw();
+    void run(() => writing.propose({ ...action, id }));
   }, [id]);
   return (
-    <Dialog title={title} onClose={onClose}>
+    <Dialog title={title} onClose={onClose} onStop={writing.isWriting ? writing.stop : undefined}>
       {choice && (
         <label>
           {choice.label}
@@ -51,12 +50,12 @@ export function ActionDialog({
         </label>
       )}
       {isBusy && <progress aria-label="Working" />}
-      {effects && (
+      {proposal && (
         <Confirmation
-          {...{ effects, verb, isDangerous, isBusy, back }}
+          {...{ writing, proposal, verb, isDangerous, back }}
           note={`On ${ensemble.name}.${isDangerous ? ' There is no undo.' : ''}`}
           onBack={onClose}
-          onConfirm={() => run(() => call('write', body).then(onClose))}
+          onConfirm={() => run(async () => (await writing.write(proposal)) && onClose())}
         />
       )}
       {failure}

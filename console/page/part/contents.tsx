@@ -1,6 +1,6 @@
 /** The list on a recipe's page, and the parts of its rows. */
 import type { ComponentChildren } from 'preact';
-import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { CONTENTS_PAGE_SIZE, type ContentsQuery, type Payload } from '../../src/api.ts';
 import { indentJson } from '../bytes.ts';
 import { ago, date, duration, size } from '../format.ts';
@@ -41,11 +41,14 @@ export function Contents<Value extends { total: number }>(props: Props<Value>) {
   // The back end's module of the same kind has made this value.
   const value = contents && (ensemble.contents as Value | undefined);
   const rows = value && rowsOf(value);
+  // The pager stays while the next page loads, so that its link keeps the focus.
+  const total = useRef(0);
+  total.current = value?.total ?? total.current;
   const { secrets = 'none', problem } = contents ?? {};
-  const whyNoRows = (total: number): string => {
+  const whyNoRows = (count: number): string => {
     if (route.id !== '') return `No ${noun} has the ${findBy} “${route.id}”`;
-    if (total === 0) return nothing;
-    return total > contentsQueryOf(route).from
+    if (count === 0) return nothing;
+    return count > contentsQueryOf(route).from
       ? `These ${noun}s change too fast to show`
       : 'The list ends before this page';
   };
@@ -95,7 +98,7 @@ export function Contents<Value extends { total: number }>(props: Props<Value>) {
           </a>
         </div>
       )}
-      {value && <Pager route={route} total={value.total} size={CONTENTS_PAGE_SIZE} />}
+      <Pager route={route} total={total.current} size={CONTENTS_PAGE_SIZE} />
     </>
   );
 }
@@ -104,7 +107,7 @@ function Find({ id, label }: { id: string; label: string }) {
   const [draft, setDraft] = useState(id);
   const onSubmit = (event: Event): void => {
     event.preventDefault();
-    go({ id: draft, page: '' });
+    go({ id: draft.trim(), page: '' });
   };
   return (
     <form class="find" onSubmit={onSubmit}>

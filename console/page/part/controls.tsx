@@ -109,20 +109,29 @@ export function Pager({ route, total, size }: { route: Route; total: number; siz
   );
 }
 
-export function Dialog({ title, onClose, children }: Parent<{ title: string; onClose(): void }>) {
+/** @param onStop while a write runs. The dialog then stays until it can tell the outcome. */
+export function Dialog({
+  title,
+  onClose,
+  onStop,
+  children,
+}: Parent<{ title: string; onClose(): void; onStop?: (() => void) | undefined }>) {
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
-    const element = dialog.current;
-    element?.showModal();
-    element?.querySelector<HTMLElement>('input, textarea')?.focus();
-    // Closing returns the focus to the button that opened the dialog.
-    return () => element?.close();
+    dialog.current?.showModal();
+    dialog.current?.querySelector<HTMLElement>('input, textarea')?.focus();
   }, []);
+  // A browser lets no page refuse a second Escape, so the dialog opens again.
+  const onEscaped = (): void => {
+    if (onStop === undefined) return onClose();
+    dialog.current?.showModal();
+    onStop();
+  };
   return (
-    <dialog ref={dialog} aria-label={title} onCancel={onClose}>
+    <dialog ref={dialog} aria-label={title} onClose={onEscaped}>
       <div class="bar spread">
         <h2>{title}</h2>
-        <button type="button" class="quiet" aria-label="Close" onClick={onClose}>
+        <button type="button" class="quiet" aria-label="Close" onClick={onStop ?? onClose}>
           <Icon name="close" />
         </button>
       </div>
@@ -130,6 +139,12 @@ export function Dialog({ title, onClose, children }: Parent<{ title: string; onC
     </dialog>
   );
 }
+
+/** A name, a path or a search text of a form. Pasted ones often come with spaces. */
+export const wordsIn = (form: FormData, name: string): string => String(form.get(name) ?? '').trim();
+
+/** For a field that must have more than spaces. */
+export const NOT_BLANK = { required: true, pattern: '.*\\S.*' };
 
 /** Runs a call for a button or a form, and keeps its failure for display. */
 export function useAction() {

@@ -1,10 +1,10 @@
-import { useLayoutEffect, useState } from 'preact/hooks';
-import type { Edit, Value } from '../../src/api.ts';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { CONFLICT_STATUS, type Edit, type Value } from '../../src/api.ts';
 import { fileText, fromBase64, fromHex, indentJson, isBinary, toBase64, toHex, toText } from '../bytes.ts';
-import { call } from '../call.ts';
+import { CallError } from '../call.ts';
 import { go, parentOf } from '../route.ts';
-import { Confirmation } from './confirmation.tsx';
-import { Dialog, useAction } from './controls.tsx';
+import { Confirmation, type Proposal, useWriting } from './confirmation.tsx';
+import { Dialog, useAction, wordsIn } from './controls.tsx';
 
 /** The znode as it was when the dialog opened. Later changes don't reach the form. */
 export type Intent = { readonly path: string } & (
@@ -20,37 +20,57 @@ const WORDS = {
   import: { title: 'Import into', verb: 'Import' },
 };
 
-/** A form, and then a confirmation that names the effects. */
+/** A form, and then a confirmation that names the effects. @param present the znode's value now */
 export function EditDialog({
   intent,
+  present,
   ensemble,
   onClose,
 }: {
   intent: Intent;
+  present: Value | undefined;
   ensemble: { index: number; name: string };
   onClose(): void;
 }) {
   const { run, onSubmit, isBusy, failure } = useAction();
-  const [plan, setPlan] = useState<{ edit: Edit; effects: string[] }>();
+  const writing = useWriting(ensemble.index);
+  const [hasConflict, setHasConflict] = useState(false);
+  const { proposal } = writing;
   const { kind, path } = intent;
-  const review = async (form: FormData): Promise<void> => {
-    const edit = await toEdit(intent, form);
-    const effects = await call<string[]>('plan', { ensemble: ensemble.index, edit });
-    if (intent.kind === 'set' && edit.kind === 'set' && isJson(intent.value) && !isJson(edit))
-      effects.push('The old data is JSON, and the new data is not.');
-    setPlan({ edit, effects });
+  /** What the draft replaces. It moves on once for each conflict, so that no later change is overwritten unseen. */
+  const base = useRef({ value: intent.kind === 'set' ? intent.value : undefined, isOutdated: false });
+  const { value: seen, isOutdated } = base.current;
+  if (seen === undefined || (isOutdated && present?.mzxid !== seen.mzxid))
+    base.current = { value: present, isOutdated: false };
+  const old = base.current.value;
+  const backToDraft = (error: unknown): never => {
+    if (kind === 'set' && error instanceof CallError && error.status === CONFLICT_STATUS) {
+      base.current.isOutdated = true;
+      setHasConflict(true);
+      writing.withdraw();
+    }
+    throw error;
   };
-  const write = async (edit: Edit): Promise<void> => {
-    await call('write', { ensemble: ensemble.index, edit });
+  const review = async (form: FormData): Promise<void> => {
+    const edit = await toEdit(intent, form, old);
+    const losesJson = edit.kind === 'set' && old !== undefined && isJson(old) && !isJson(edit);
+    await writing.propose(edit, losesJson ? ['The old data is JSON, and the new data is not.'] : []).catch(backToDraft);
+  };
+  const write = async (confirmed: Proposal): Promise<void> => {
+    if (!(await writing.write(confirmed).catch(backToDraft))) return;
     onClose();
-    go({ path: kind === 'delete' ? parentOf(path) : edit.path }, { replaces: true });
+    go({ path: kind === 'delete' ? parentOf(path) : confirmed.edit.path }, { replaces: true });
   };
   useLayoutEffect(() => {
     if (kind === 'delete') void run(() => review(new FormData()));
   }, []);
   return (
-    <Dialog title={`${WORDS[kind].title} ${path}`} onClose={onClose}>
-      <form class="stack" hidden={plan !== undefined || kind === 'delete'} onSubmit={onSubmit(review)}>
+    <Dialog
+      title={`${WORDS[kind].title} ${path}`}
+      onClose={onClose}
+      onStop={writing.isWriting ? writing.stop : undefined}
+    >
+      <form class="stack" hidden={proposal !== undefined || kind === 'delete'} onSubmit={onSubmit(review)}>
         {kind === 'create' && (
           <label>
             Name
@@ -62,23 +82,36 @@ export function EditDialog({
         ) : (
           kind !== 'delete' && <DataFields base64={intent.kind === 'set' ? intent.value.base64 : ''} />
         )}
+        {hasConflict && old && (
+          <label>
+            The other version
+            <textarea readOnly rows={5} value={toDraft(fromBase64(old.base64)).text} />
+          </label>
+        )}
         <div class="bar end">
-          <button type="submit" class="primary" disabled={isBusy}>
+          {hasConflict && (
+            <small class="grow">
+              Your draft is kept.{' '}
+              {old
+                ? 'Merge what you need into it, and review it again.'
+                : 'The znode is gone. Review the draft to create it again.'}
+            </small>
+          )}
+          <button type="submit" class="primary">
             Review
           </button>
         </div>
       </form>
       {isBusy && <progress aria-label="Working" />}
-      {plan && (
+      {proposal && (
         <Confirmation
-          effects={plan.effects}
+          {...{ writing, proposal }}
           note={`On ${ensemble.name}. There is no undo.`}
           back={kind === 'delete' ? 'Cancel' : 'Back'}
           verb={WORDS[kind].verb}
           isDangerous={kind === 'delete'}
-          isBusy={isBusy}
-          onBack={kind === 'delete' ? onClose : () => setPlan(undefined)}
-          onConfirm={() => run(() => write(plan.edit))}
+          onBack={kind === 'delete' ? onClose : writing.withdraw}
+          onConfirm={() => run(() => write(proposal))}
         />
       )}
       {failure}
@@ -88,35 +121,62 @@ export function EditDialog({
 
 const isJson = ({ base64 }: { base64: string }): boolean => indentJson(toText(fromBase64(base64))) !== undefined;
 
+interface Draft {
+  readonly text: string;
+  /** `lf`, `crlf` or `hex`. */
+  readonly encoding: string;
+}
+
 /** A text area turns every line end into LF. Data that it would damage is edited as hex. */
-function toDraft(base64: string): { text: string; encoding: 'lf' | 'crlf' | 'hex' } {
-  const bytes = fromBase64(base64);
+function toDraft(bytes: Uint8Array): Draft {
   const text = toText(bytes);
   const hasCr = text.includes('\r');
   if (isBinary(text) || (hasCr && /\r(?!\n)|(?<!\r)\n/.test(text))) return { text: toHex(bytes), encoding: 'hex' };
   return { text, encoding: hasCr ? 'crlf' : 'lf' };
 }
 
+const bytesOf = ({ text, encoding }: Draft): Uint8Array =>
+  encoding === 'hex'
+    ? fromHex(text)
+    : new TextEncoder().encode(text.replace(/\r?\n/g, encoding === 'crlf' ? '\r\n' : '\n'));
+
+/** Between hex and text, the bytes stay the same. @throws Error if they can't */
+function converted(draft: Draft, encoding: string): Draft {
+  if (encoding === 'hex') return { text: toHex(bytesOf(draft)), encoding };
+  if (draft.encoding !== 'hex') return { ...draft, encoding };
+  const asText = toDraft(bytesOf(draft));
+  if (asText.encoding === 'hex') throw new Error('These bytes are no plain text, so they stay hex.');
+  return asText.text.includes('\n') ? asText : { ...asText, encoding };
+}
+
 function DataFields({ base64 }: { base64: string }) {
-  const [draft, setDraft] = useState<{ text: string; encoding: string }>(() => toDraft(base64));
+  const [draft, setDraft] = useState(() => toDraft(fromBase64(base64)));
+  const { run, failure } = useAction();
   return (
     <>
       <label>
         Data
-        <textarea name="data" rows={10} spellcheck={false} defaultValue={draft.text} />
+        <textarea
+          name="data"
+          rows={10}
+          spellcheck={false}
+          value={draft.text}
+          onInput={(event) => setDraft({ ...draft, text: event.currentTarget.value })}
+        />
       </label>
       <label>
-        Read it as
+        Edit it as
         <select
           name="encoding"
           value={draft.encoding}
-          onChange={(event) => setDraft({ ...draft, encoding: event.currentTarget.value })}
+          onChange={({ currentTarget: { value } }) => run(async () => setDraft(converted(draft, value)))}
         >
           <option value="lf">Text</option>
           <option value="crlf">Text with Windows line ends</option>
           <option value="hex">Hex</option>
         </select>
       </label>
+      {failure}
     </>
   );
 }
@@ -138,25 +198,21 @@ const ImportFields = ({ path }: { path: string }) => (
   </>
 );
 
-async function toEdit(intent: Intent, form: FormData): Promise<Edit> {
+/** @param old the value that an edit replaces; undefined if the znode is gone */
+async function toEdit(intent: Intent, form: FormData, old: Value | undefined): Promise<Edit> {
   const { path } = intent;
-  const [encoding, data] = [form.get('encoding'), String(form.get('data') ?? '')];
-  const base64 = toBase64(
-    encoding === 'hex'
-      ? fromHex(data)
-      : new TextEncoder().encode(data.replace(/\r?\n/g, encoding === 'crlf' ? '\r\n' : '\n')),
-  );
+  const base64 = toBase64(bytesOf({ text: String(form.get('data') ?? ''), encoding: String(form.get('encoding')) }));
   switch (intent.kind) {
     case 'create':
-      return { kind: 'create', path: `${path === '/' ? '' : path}/${form.get('name')}`, base64 };
+      return { kind: 'create', path: `${path === '/' ? '' : path}/${wordsIn(form, 'name')}`, base64 };
     case 'set':
-      return { kind: 'set', path, base64, mzxid: intent.value.mzxid };
+      return old ? { kind: 'set', path, base64, mzxid: old.mzxid } : { kind: 'create', path, base64 };
     case 'delete':
       return intent;
     case 'import':
       return {
         kind: 'import',
-        path: String(form.get('path')),
+        path: wordsIn(form, 'path'),
         file: fileText(new Uint8Array(await new Response(form.get('file')).arrayBuffer())),
         overwrites: form.has('overwrites'),
       };

@@ -8,7 +8,7 @@ import { go, hrefTo } from '../route.ts';
 import type { ViewProps } from '../view/view.ts';
 import type { OnOffer } from './action-dialog.tsx';
 import { Moment } from './contents.tsx';
-import { Notice, useAction } from './controls.tsx';
+import { NOT_BLANK, Notice, useAction, wordsIn } from './controls.tsx';
 
 /** The route's `group` from the start of a search until it has found one. */
 const FIRST_GROUP = 'first';
@@ -38,11 +38,11 @@ export function JobSearch({ route, ensemble, report: { selected, now }, hasFaile
   const label = 'Search id, key, data and error';
   return (
     <>
-      <form class="bar job-search" onSubmit={onSubmit((form) => start(String(form.get('text'))))}>
+      <form class="bar job-search" onSubmit={onSubmit((form) => start(wordsIn(form, 'text')))}>
         <input
           key={route.filter}
           name="text"
-          required
+          {...NOT_BLANK}
           aria-label={label}
           placeholder={label}
           defaultValue={route.filter}

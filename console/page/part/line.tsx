@@ -23,7 +23,7 @@ export function Line({ recipe, now, look, nobody }: CardProps & { nobody: string
         <li key={member.path} class={member.isActive ? 'active' : 'waiting'}>
           <span class="role">{roleOf(member, { recipe, look })}</span>
           <span class="who">
-            <span class="clipped">
+            <span>
               <bdi>{member.label || (isBusy ? 'changes too fast to name' : '…')}</bdi>{' '}
               {member.note && <span class="badge">{member.note}</span>}
             </span>

@@ -19,7 +19,7 @@ export const historyView: View = { name: 'history', title: 'History', Content: H
 
 function History({ hello, route, ensemble, report }: ViewProps) {
   const [pausedAt, setPausedAt] = useState<number>();
-  const filter = route.filter.toLowerCase();
+  const filter = route.filter.trim().toLowerCase();
   const changes = changesOf(
     ensemble,
     ({ at, topic, path, text, by }) =>

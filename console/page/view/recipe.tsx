@@ -4,7 +4,7 @@ import { number } from '../format.ts';
 import type { CardProps } from '../look.ts';
 import { Changes, changesOf } from '../part/changes.tsx';
 import { contentsQueryOf } from '../part/contents.tsx';
-import { Empty, PathLink } from '../part/controls.tsx';
+import { Empty, Notice, PathLink } from '../part/controls.tsx';
 import { roleOf, timeOf } from '../part/line.tsx';
 import { RecipeCard } from '../part/recipe-card.tsx';
 import { hrefTo } from '../route.ts';
@@ -60,6 +60,7 @@ function OneRecipe(props: ViewProps) {
 
 function CardAndMore(props: ViewProps & CardProps) {
   const { recipe, now, look } = props;
+  const holder = recipe.members.find(({ isActive }) => isActive);
   return (
     <div class={look.Contents ? 'stack with-contents' : 'split'}>
       <RecipeCard recipe={recipe} now={now} />
@@ -69,6 +70,13 @@ function CardAndMore(props: ViewProps & CardProps) {
         <div class="stack">
           {look.History && <look.History {...props} />}
           {recipe.members.length > 0 && <Members {...props} />}
+          {look.toFree && holder && (
+            <Notice level="hint">
+              {look.toFree}, stop or restart the process that has it. As a last resort, delete{' '}
+              <PathLink path={holder.path}>its znode</PathLink>
+              {!props.hello.allowsWrites && ' with zkcli'}: the process may then go on working beside the next one.
+            </Notice>
+          )}
         </div>
       )}
     </div>

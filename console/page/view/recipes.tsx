@@ -14,7 +14,7 @@ export const recipesView: View = {
   name: 'recipes',
   title: 'Recipes',
   query: (route) => ({
-    recipes: { filter: route.filter, kind: route.kind, from: pageOf(route) * PAGE_SIZE, count: PAGE_SIZE },
+    recipes: { filter: route.filter.trim(), kind: route.kind, from: pageOf(route) * PAGE_SIZE, count: PAGE_SIZE },
   }),
   Content: Recipes,
 };

@@ -1,6 +1,6 @@
 import { capitalized, counted } from '../../src/wording.ts';
 import { call } from '../call.ts';
-import { Empty, PathLink, useAction } from '../part/controls.tsx';
+import { Empty, NOT_BLANK, PathLink, useAction, wordsIn } from '../part/controls.tsx';
 import { SearchProgress } from '../part/search-progress.tsx';
 import { go } from '../route.ts';
 import type { View, ViewProps } from './view.ts';
@@ -16,7 +16,7 @@ export const searchView: View = {
 function Search({ route, ensemble, report: { search } }: ViewProps) {
   const { onSubmit, failure } = useAction();
   const start = (form: FormData): Promise<void> => {
-    const [text, path, includesData] = [String(form.get('text')), String(form.get('path')), form.has('data')];
+    const [text, path, includesData] = [wordsIn(form, 'text'), wordsIn(form, 'path'), form.has('data')];
     go({ filter: text, path, kind: includesData ? 'data' : '' }, { replaces: true });
     return call('search', { ensemble: ensemble.index, text, path, includesData });
   };
@@ -25,7 +25,7 @@ function Search({ route, ensemble, report: { search } }: ViewProps) {
       <form class="card bar search" onSubmit={onSubmit(start)}>
         <label class="grow">
           Name contains
-          <input name="text" required defaultValue={route.filter} autocomplete="off" />
+          <input name="text" {...NOT_BLANK} defaultValue={route.filter} autocomplete="off" />
         </label>
         <label class="grow">
           Below

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Hello } from '../../src/api.ts';
 import { call } from '../call.ts';
-import { useAction } from '../part/controls.tsx';
+import { useAction, wordsIn } from '../part/controls.tsx';
 
 const SCHEMES = { none: "The console's own", sasl: 'SASL account', digest: 'digest (not verified)' };
 
@@ -25,7 +25,9 @@ export function SignInForm({ hello: { schemes, needsPassword }, onDone }: { hell
   return (
     <form
       class="stack"
-      onSubmit={onSubmit((form) => call('sign-in', { ...Object.fromEntries(form), scheme }).then(onDone))}
+      onSubmit={onSubmit((form) =>
+        call('sign-in', { ...Object.fromEntries(form), username: wordsIn(form, 'username'), scheme }).then(onDone),
+      )}
     >
       {needsPassword && (
         <label>
@@ -58,7 +60,7 @@ export function SignInForm({ hello: { schemes, needsPassword }, onDone }: { hell
         </>
       )}
       {failure}
-      <button type="submit" class="primary" disabled={isBusy}>
+      <button type="submit" class="primary" aria-busy={isBusy}>
         Sign in
       </button>
       <small>The console keeps your credentials in memory only.</small>

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Selected } from '../../src/api.ts';
 import { date, duration, number, size } from '../format.ts';
-import { Facts, Notice, PathLink, useAction } from '../part/controls.tsx';
+import { Facts, Notice, PathLink, useAction, wordsIn } from '../part/controls.tsx';
 import { Data } from '../part/data.tsx';
 import { EditDialog, type Intent } from '../part/edit-dialog.tsx';
 import { ExportDialog } from '../part/export-dialog.tsx';
@@ -39,7 +39,7 @@ function Tree(props: ViewProps) {
     go({ path: chosen, as: '', ...(opens !== undefined && chosen !== '/' && { open }) }, { replaces: byKey });
   };
   const goToPath = async (form: FormData): Promise<void> => {
-    go({ path: `/${String(form.get('path')).replace(/^\/|\/$/g, '')}` });
+    go({ path: `/${wordsIn(form, 'path').replace(/^\/|\/$/g, '')}` });
     document.querySelector<HTMLElement>('.tree')?.focus();
   };
   return (
@@ -164,7 +164,7 @@ function Znode({
       {dialog === 'export' ? (
         <ExportDialog path={path} ensemble={ensemble.index} onClose={close} />
       ) : (
-        dialog && <EditDialog intent={dialog} ensemble={ensemble} onClose={close} />
+        dialog && <EditDialog intent={dialog} present={value} ensemble={ensemble} onClose={close} />
       )}
     </div>
   );

@@ -1,4 +1,5 @@
 import type { Action } from '../api.ts';
+import { NOTHING_WRITTEN } from '../api.ts';
 import type { Link } from '../ensemble/link.ts';
 import { kindOf } from '../kind/table.ts';
 import { recognize } from '../recipe/recognize.ts';
@@ -21,15 +22,15 @@ export async function planAction(
   if (problem !== undefined) throw new Refusal(403, `${path}: ${problem}`);
   const plan =
     recipe && (await kindOf(recipe).plan?.({ client, recipe, lookUp: (each) => known.get(each), ...from }, action));
-  if (plan === undefined) throw new Refusal(409, `${path} is no recipe with actions. Nothing was written.`);
+  if (plan === undefined) throw new Refusal(409, `${path} is no recipe with actions. ${NOTHING_WRITTEN}`);
   const { aclPath = path } = plan;
   const { acl } = await session.getACL(aclPath);
   refuseMaskedAcl(aclPath, acl);
   return {
     ...plan,
-    carryOut() {
+    carryOut(order) {
       link.recipeAcls.set(path, acl);
-      return plan.carryOut();
+      return plan.carryOut(order);
     },
   };
 }

@@ -1,10 +1,11 @@
 /** An edit has two steps. The user confirms a plan's effects; then a fresh plan is carried out. No write is retried. */
+
 import { type Acl, hasCode, joinPath, Permission, parentOf, type ZooKeeper } from 'zookeeper-client-ts';
 import { isWriteMark, toHex } from 'zookeeper-client-ts/internal';
-import type { Edit } from '../api.ts';
+import { CONFLICT_STATUS, type Edit, NOTHING_WRITTEN } from '../api.ts';
 import { isSystemPath } from '../recipe/recognize.ts';
-import { Refusal } from '../refusal.ts';
-import type { Plan } from '../site/kind.ts';
+import { Refusal, statusOfWrite } from '../refusal.ts';
+import type { Order, Plan } from '../site/kind.ts';
 import { counted, messageOf } from '../wording.ts';
 import { ownerOf, readSummary, type Summary } from '../znode/summary.ts';
 import { inBatches, walk } from '../znode/walk.ts';
@@ -46,15 +47,23 @@ async function planCreation(zk: ZooKeeper, { path, base64 }: EditOf<'create'>): 
 
 async function planChange(zk: ZooKeeper, { path, base64, mzxid }: EditOf<'set'>): Promise<Plan> {
   const stat = await zk.exists(path);
-  if (stat === undefined || toHex(stat.mzxid) !== mzxid) throw changedMeanwhile(path);
+  if (stat === undefined) throw changedMeanwhile(path);
   const data = Buffer.from(base64, 'base64');
+  if (toHex(stat.mzxid) !== mzxid) {
+    // An earlier attempt may have saved it, and its answer was lost.
+    if (!data.equals((await zk.getData(path)).data)) throw changedMeanwhile(path);
+    return { effects: [`${path} has this data already.`], outcome: 'Edited', carryOut: async () => undefined };
+  }
   return {
     effects: [
       `This replaces ${counted(stat.dataLength, 'byte')} in ${path} with ${counted(data.length, 'byte')}.`,
       ...(await effectsOnRecipes(zk, { path })),
     ],
     outcome: 'Edited',
-    carryOut: () => zk.setData(path, data, { version: stat.version }),
+    carryOut: () =>
+      zk.setData(path, data, { version: stat.version }).catch((error: unknown) => {
+        throw hasCode(error, 'BAD_VERSION') || hasCode(error, 'NO_NODE') ? changedMeanwhile(path) : error;
+      }),
   };
 }
 
@@ -64,7 +73,8 @@ async function planDeletion(zk: ZooKeeper, { path, czxid }: EditOf<'delete'>, si
   const visit = async (each: string): Promise<readonly string[]> => {
     const znode = await readSummary(zk, each);
     if (znode.problem !== undefined) throw new Refusal(403, `${each}: ${znode.problem}`);
-    if (each === path && (znode.stat === undefined || toHex(znode.stat.czxid) !== czxid)) throw changedMeanwhile(path);
+    if (each === path && (znode.stat === undefined || toHex(znode.stat.czxid) !== czxid))
+      throw changedMeanwhile(path, 409);
     if (znodes.set(each, znode).size > DELETIONS_MAX) {
       throw new Refusal(
         413,
@@ -83,7 +93,21 @@ async function planDeletion(zk: ZooKeeper, { path, czxid }: EditOf<'delete'>, si
       ...(sessions.size > 0 ? [`It takes ephemeral znodes from ${counted(sessions.size, 'live session')}.`] : []),
     ],
     outcome: `Deleted ${counted(paths.length, 'znode')}`,
-    carryOut: () => writeAll(paths.toReversed(), (each) => remove(zk, each)),
+    ...scopeOf([...znodes.values()]),
+    carryOut: (order) => writeAll(paths.toReversed(), (each) => remove(zk, each), order),
+  };
+}
+
+/** A znode that comes or changes later has a higher zxid. One that came during the reads raises the count. */
+function scopeOf(znodes: readonly Summary[]): Pick<Plan, 'scope' | 'keepsTo'> {
+  const newest = (field: 'czxid' | 'mzxid'): bigint =>
+    znodes.reduce((max, { stat }) => (stat !== undefined && stat[field] > max ? stat[field] : max), 0n);
+  return {
+    scope: `${newest('mzxid')} ${znodes.length}`,
+    keepsTo(scope) {
+      const [, zxid = 0, count] = /^(\d+) (\d+)$/.exec(scope) ?? [];
+      return newest('czxid') <= BigInt(zxid) && znodes.length <= Number(count);
+    },
   };
 }
 
@@ -141,23 +165,32 @@ async function planImport(zk: ZooKeeper, { path, file, overwrites }: EditOf<'imp
       ...(await effectsOnRecipes(zk, { path, paths: [...existing.keys()] }, new Map(existing))),
     ],
     outcome: `Imported ${counted(written.length, 'znode')}`,
-    carryOut: () =>
-      writeAll(written, write).finally(() => inBatches(unsealed, (znode) => zk.setACL(znode.path, znode.acl))),
+    ...(overwrites && scopeOf([...existing.values()])),
+    carryOut: (order) =>
+      writeAll(written, write, order).finally(() => inBatches(unsealed, (znode) => zk.setACL(znode.path, znode.acl))),
   };
 }
 
 /** A subtree may not fit into one transaction, so a failure reports how far the writes got. */
-async function writeAll<T>(items: readonly T[], write: (item: T) => Promise<unknown>): Promise<void> {
+async function writeAll<T>(
+  items: readonly T[],
+  write: (item: T) => Promise<unknown>,
+  { signal }: Order = {},
+): Promise<void> {
   let done = 0;
   try {
-    await inBatches(items, (item) => write(item).then(() => done++));
+    await inBatches(items, async (item) => {
+      signal?.throwIfAborted();
+      await write(item);
+      done++;
+    });
   } catch (error) {
-    throw new Refusal(409, `Stopped after ${done} of ${items.length} znodes: ${messageOf(error)}`);
+    throw new Refusal(statusOfWrite(error), `Stopped after ${done} of ${items.length} znodes: ${messageOf(error)}`);
   }
 }
 
-const changedMeanwhile = (path: string): Refusal =>
-  new Refusal(409, `Somebody has changed or deleted ${path} meanwhile. Nothing was written.`);
+const changedMeanwhile = (path: string, status = CONFLICT_STATUS): Refusal =>
+  new Refusal(status, `Somebody has changed or deleted ${path} meanwhile. ${NOTHING_WRITTEN}`);
 
 function refuseSystemPath(path: string): void {
   if (isSystemPath(path)) throw new Refusal(403, `${path} belongs to ZooKeeper itself.`);

@@ -1,12 +1,13 @@
 /** What an admitted page can ask for. */
-import type { Action, Edit, Query } from '../api.ts';
+import { type Action, type Edit, NOTHING_WRITTEN, type Query, type Question } from '../api.ts';
 import { planAction } from '../edit/action.ts';
 import { planEdit } from '../edit/plan.ts';
 import { exportSubtree } from '../edit/subtree-file.ts';
 import type { Fields } from '../fields.ts';
-import { Refusal } from '../refusal.ts';
+import { isUnanswered, Refusal, statusOfWrite } from '../refusal.ts';
 import type { Plan } from '../site/kind.ts';
 import type { EnsembleView } from '../view/ensemble-view.ts';
+import { messageOf } from '../wording.ts';
 import type { Login } from './login.ts';
 
 export interface Call {
@@ -35,8 +36,9 @@ export const READS: Calls = new Map<string, (call: Call) => unknown>([
 ]);
 
 export const WRITES: Calls = new Map<string, (call: Call) => unknown>([
-  ['plan', async (call) => (await planOf(call, toEdit(call.body.object('edit')))).effects],
-  ['write', write],
+  ['plan', async (call) => toQuestion(await planOf(call, toEdit(call.body.object('edit'))))],
+  ['write', writeOnce],
+  ['stop-write', (call) => viewOf(call).write?.stop()],
 ]);
 
 async function poll({ body, login, roots, signal }: Call): Promise<unknown> {
@@ -70,12 +72,40 @@ function planOf(call: Call, edit: Edit | Action): Promise<Plan> {
     : planEdit(view.link.session, edit, signal);
 }
 
-async function write(call: Call): Promise<void> {
+const toQuestion = ({ effects, scope = '' }: Plan): Question => ({ effects, scope });
+
+/** A browser or the user sends a write again if its answer was lost. It gets the answer of the first one. */
+async function writeOnce(call: Call): Promise<unknown> {
+  const [view, id] = [viewOf(call), call.body.text('id', '')];
+  if (id !== '' && view.write?.id === id) return view.write.answer;
+  const stopping = new AbortController();
+  const answer = write(call, stopping.signal);
+  view.write = { id, answer, stop: () => stopping.abort(new Refusal(409, 'You have stopped it.')) };
+  try {
+    return await answer;
+  } catch (error) {
+    if (view.write?.answer === answer) view.write = undefined;
+    throw error;
+  }
+}
+
+async function write(call: Call, stop: AbortSignal): Promise<Question | undefined> {
   const { body, login, logins } = call;
   const edit = toEdit(body.object('edit'));
   const own = viewOf(call);
-  const plan = await planOf(call, edit);
-  await login.finish(plan.carryOut()).finally(() => own.readAgain());
+  // A confirmed write ends when the user stops it, and not when the browser hangs up.
+  const plan = await planOf({ ...call, signal: stop }, edit).finally(() => {
+    if (stop.aborted) throw new Refusal(409, `${messageOf(stop.reason)} ${NOTHING_WRITTEN}`);
+  });
+  const scope = body.text('scope', '');
+  if (scope !== (plan.scope ?? '') && !(body.flag('isRepeated') && plan.keepsTo?.(scope))) return toQuestion(plan);
+  try {
+    await login.finish(plan.carryOut({ scope, signal: stop }));
+  } catch (error) {
+    throw isUnanswered(error) ? new Refusal(statusOfWrite(error), messageOf(error)) : error;
+  } finally {
+    own.readAgain();
+  }
   const change = {
     topic: edit.kind === 'action' ? 'recipe' : 'znode',
     path: edit.path,
@@ -91,6 +121,7 @@ async function write(call: Call): Promise<void> {
       if (other === login || (keepsZnode && views[index]?.hasRead(edit.path))) views[index]?.history.add(change);
     }
   }
+  return undefined;
 }
 
 function viewOf({ login, body }: Call): EnsembleView {

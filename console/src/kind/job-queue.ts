@@ -1,4 +1,5 @@
 /** Only `marksJobQueue` knows a znode of a `JobQueue`. All else goes through the queue's public methods. */
+
 import { describeFailure, readFailure } from 'zookeeper-client-ts/internal';
 import type { JobInfo, JobLimits, ScheduleInfo } from 'zookeeper-recipes-ts';
 import {
@@ -7,6 +8,7 @@ import {
   type ContentsQuery,
   JOB_STATES,
   type JobState,
+  NOTHING_WRITTEN,
   type Payload,
 } from '../api.ts';
 import { isCancelled } from '../job/error-pattern.ts';
@@ -265,6 +267,23 @@ async function plan(source: Source, { name, id, state }: Action): Promise<Plan> 
   }
   const counts = await use((queue) => queue.counts({ signal }));
   const { waiting, running, failed } = counts;
+  /** Jobs that end after the user was last asked stay as they are. */
+  const forAll = async (
+    ended: 'done' | 'failed',
+    edit: (queue: Queue, options: Parameters<Queue['retryAll']>[1]) => Promise<number>,
+  ): Promise<Pick<Plan, 'scope' | 'keepsTo' | 'carryOut'>> => {
+    const [newest] = await use((queue) => queue.getJobs(ended, { limit: 1, signal }));
+    const present = `${newest?.finishedAt?.getTime() ?? 0} ${counts[ended]}`;
+    return {
+      scope: present,
+      keepsTo: () => true,
+      carryOut({ scope = present, signal: stop } = {}) {
+        const where = ({ finishedAt }: JobInfo<Uint8Array>) => Number(finishedAt) <= Number.parseInt(scope, 10);
+        const options = { ...BULK_LIMIT, signal: stop, ...(scope !== present && { where }) };
+        return use((queue) => editAll(queue, () => edit(queue, options)));
+      },
+    };
+  };
   switch (name) {
     case 'pause':
       return {
@@ -292,7 +311,7 @@ async function plan(source: Source, { name, id, state }: Action): Promise<Plan> 
           ...(await pausedNote()),
         ],
         outcome: `Retried ${which}`,
-        carryOut: () => use((queue) => editAll(queue, () => queue.retryAll('failed', BULK_LIMIT))),
+        ...(await forAll('failed', (queue, options) => queue.retryAll('failed', options))),
       };
     }
     case 'retry-group': {
@@ -313,7 +332,7 @@ async function plan(source: Source, { name, id, state }: Action): Promise<Plan> 
           'Their outcomes are lost, and their ids can be added again.',
         ],
         outcome: `Removed the ${which}`,
-        carryOut: () => use((queue) => editAll(queue, () => queue.removeAll(state, { olderThanMs, ...BULK_LIMIT }))),
+        ...(await forAll(state, (queue, options) => queue.removeAll(state, { olderThanMs, ...options }))),
       };
     }
     default:
@@ -325,4 +344,4 @@ async function plan(source: Source, { name, id, state }: Action): Promise<Plan> 
 }
 
 const changedMeanwhile = (id: string, state: string): Refusal =>
-  new Refusal(409, `The job “${id}” is ${state} now. Nothing was written.`);
+  new Refusal(409, `The job “${id}” is ${state} now. ${NOTHING_WRITTEN}`);

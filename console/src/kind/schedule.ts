@@ -1,6 +1,7 @@
 import { joinPath, nameOf, parentOf } from 'zookeeper-client-ts';
 import { controlSchedule } from 'zookeeper-recipes-ts';
 import type { Action } from '../api.ts';
+import { NOTHING_WRITTEN } from '../api.ts';
 import { Refusal } from '../refusal.ts';
 import { type Kind, type Plan, type Source, WRITE_LIMIT } from '../site/kind.ts';
 import { lineAt, lossInLine } from '../site/line.ts';
@@ -60,7 +61,7 @@ async function plan(source: Source, { name }: Action): Promise<Plan> {
   if (name === 'remove') return await planScheduleRemoval(source, { state: path + STATE, lastRun: path + LAST_RUN });
   const facts = await readScheduleFacts(client, path, signal);
   if (facts?.catchUp === undefined)
-    throw new Refusal(409, `No instance that takes requests has run ${path} yet. Nothing was written.`);
+    throw new Refusal(409, `No instance that takes requests has run ${path} yet. ${NOTHING_WRITTEN}`);
   const { hasLeader, runningSince, retry, isPaused, catchUp } = facts;
   const control = controlSchedule(client, path);
   const toPlan = (call: keyof typeof control, outcome: string, effects: (string | false)[]): Plan => ({

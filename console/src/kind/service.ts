@@ -1,6 +1,6 @@
 import { joinPath, nameOf } from 'zookeeper-client-ts';
 import type { Kind } from '../site/kind.ts';
-import { LABEL_LENGTH_MAX, membersOf } from '../site/site.ts';
+import { membersOf, shortLabel } from '../site/site.ts';
 import { counted } from '../wording.ts';
 
 export const service: Kind = {
@@ -29,7 +29,7 @@ function instanceIn(data: Buffer | undefined): { label: string; note: string | u
   try {
     const { id, address, port, sslPort, enabled } = JSON.parse(data.toString());
     const label = [address, port ?? sslPort].filter(Boolean).join(':') || String(id);
-    return { label: label.slice(0, LABEL_LENGTH_MAX), note: enabled === false ? 'disabled' : undefined };
+    return { label: shortLabel(label), note: enabled === false ? 'disabled' : undefined };
   } catch {
     return undefined;
   }

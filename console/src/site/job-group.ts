@@ -1,6 +1,7 @@
 /** Reads, retries and removes a group of the jobs that a search has found. */
+
 import type { JobInfo } from 'zookeeper-recipes-ts';
-import { CONTENTS_PAGE_SIZE } from '../api.ts';
+import { CONTENTS_PAGE_SIZE, NOTHING_WRITTEN } from '../api.ts';
 import { timeOf } from '../job/found-jobs.ts';
 import { Refusal } from '../refusal.ts';
 import { counted } from '../wording.ts';
@@ -31,7 +32,7 @@ export function planForGroup(
 ): Plan {
   const group = jobSearch?.status.groups.find(({ id }) => id === groupId);
   if (jobSearch === undefined || group === undefined)
-    throw new Refusal(409, 'The console no longer has these matches. Search again. Nothing was written.');
+    throw new Refusal(409, `The console no longer has these matches. Search again. ${NOTHING_WRITTEN}`);
   const { text, state: progress } = jobSearch.status;
   const { state, error } = group;
   const isRetry = verb === 'retry';
@@ -54,10 +55,10 @@ export function planForGroup(
       'Jobs that were added or have changed their state since the search stay.',
     ].filter((effect) => effect !== false),
     outcome: () => `${isRetry ? 'Retried' : 'Removed'} ${counted(changed, `${state} job`)} of a search`,
-    async carryOut() {
+    async carryOut({ signal } = {}) {
       const times = new Map(jobs.map(({ id, at }) => [id, at]));
       const where = (job: JobInfo<Uint8Array>) => times.get(job.id) === timeOf(job) && jobSearch.matches(job);
-      const options = { where, ...BULK_LIMIT };
+      const options = { where, signal, ...BULK_LIMIT };
       const edit = (queue: Queue) => (isRetry ? queue.retryAll('failed', options) : queue.removeAll(state, options));
       changed = await withQueue(client, path, (queue) => editAll(queue, () => edit(queue)));
       jobSearch.forget(jobs);

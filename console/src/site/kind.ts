@@ -76,7 +76,18 @@ export interface Plan {
   readonly outcome: string | (() => string);
   /** The znode whose ACL new znodes get, if it is not the recipe's own. */
   readonly aclPath?: string;
-  carryOut(): Promise<unknown>;
+  /** Stands for all that the plan would destroy. If it differs from the confirmed one, the user is asked again. */
+  readonly scope?: string;
+  /** Whether the plan can keep to an earlier scope. The user is then asked again only once, though the recipe is busy. */
+  keepsTo?(scope: string): boolean;
+  carryOut(order?: Order): Promise<unknown>;
+}
+
+export interface Order {
+  /** The scope that the user has confirmed. */
+  readonly scope?: string;
+  /** Stops a write of many steps. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A confirmed write does not end when the browser hangs up, so it needs a limit of its own. */

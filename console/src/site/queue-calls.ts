@@ -1,7 +1,7 @@
 /** How the console calls a `JobQueue`. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { bytes, JobQueue } from 'zookeeper-recipes-ts';
-import { Refusal } from '../refusal.ts';
+import { Refusal, statusOfWrite } from '../refusal.ts';
 import { counted, messageOf } from '../wording.ts';
 import { WRITE_LIMIT } from './kind.ts';
 
@@ -27,7 +27,7 @@ export async function editAll(queue: Queue, call: () => Promise<number>): Promis
   let refused: unknown;
   queue.on('error', (error) => (refused ??= error));
   const count = await call().catch((error: unknown) => {
-    throw new Refusal(409, `Stopped, perhaps after some of the jobs: ${messageOf(error)}`);
+    throw new Refusal(statusOfWrite(error), `Stopped, perhaps after some of the jobs: ${messageOf(error)}`);
   });
   if (refused !== undefined)
     throw new Refusal(409, `Changed ${counted(count, 'job')}, but not all: ${messageOf(refused)}`);

@@ -43,7 +43,11 @@ export const totalsOf = ({ cversion, numChildren }: Stat) => ({
   removed: (cversion - numChildren) / 2,
 });
 
-export const LABEL_LENGTH_MAX = 120;
+const LABEL_LENGTH_MAX = 120;
+
+/** The end stays, because it tells pods and processes apart. */
+export const shortLabel = (text: string): string =>
+  text.length > LABEL_LENGTH_MAX ? `${text.slice(0, LABEL_LENGTH_MAX - 41)}…${text.slice(-40)}` : text;
 
 export function membersOf(
   { lookUp, membersMax }: Site,
@@ -69,5 +73,5 @@ export function membersOf(
 /** What a process calls itself, short and without secrets. */
 export function toLabel(text = ''): string {
   // A lock's default data, `host:pid`, is no setting, even on a host called `token-service`.
-  return (/^[\w.-]+:\d+$/.test(text) ? text : maskSecrets(text)).slice(0, LABEL_LENGTH_MAX);
+  return shortLabel(/^[\w.-]+:\d+$/.test(text) ? text : maskSecrets(text));
 }

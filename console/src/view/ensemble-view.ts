@@ -30,6 +30,8 @@ const FOUND_MAX = ZNODES_MAX / 2;
 export class EnsembleView {
   readonly link: Link;
   readonly history: History;
+  /** The page's running write, or its last one if that has succeeded. */
+  write: { readonly id: string; readonly answer: Promise<unknown>; stop(): void } | undefined;
   readonly #roots: readonly string[];
   readonly #onChange: () => void;
   readonly #mirror: Mirror;

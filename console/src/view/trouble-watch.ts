@@ -46,10 +46,12 @@ export class TroubleWatch {
     if (at === undefined) return track.troubles;
     track.firstLookAt ??= at;
     track.isUnreadable = recipe.problem !== undefined;
+    // A failed read does not end a trouble.
+    if (track.isUnreadable) return track.troubles;
     this.#noteChange(track, recipe.changedAt, at);
     const { offsetMs } = this.#clock;
     const times = { now: at + offsetMs, steadySince: (steadySince ?? at) + offsetMs };
-    const found = track.isUnreadable ? [] : troublesOf(recipe, { ...times, lookUp: this.#lookUp });
+    const found = troublesOf(recipe, { ...times, lookUp: this.#lookUp });
     track.seenAt = new Map(found.map(({ code }) => [code, track.seenAt.get(code) ?? at]));
     track.troubles = found.map((trouble) => {
       const seenAt = track.seenAt.get(trouble.code) ?? at;

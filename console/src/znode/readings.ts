@@ -5,6 +5,7 @@
  * What must always hold: one read runs at a time, and the pauses grow with the cost of the reads.
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { isUnanswered } from '../refusal.ts';
 import { readProblemOf } from './summary.ts';
 
 /** Pages ask once a second. The least pause is shorter, so that each of these requests finds a read due. */
@@ -31,7 +32,11 @@ interface Entry<T> {
   outcome?: Outcome<T>;
   /** Infinite during a read, unless it has expired meanwhile. */
   dueAt: number;
+  /** The lower one of the last two reads' times. A single slow read has met a hanging server. */
   costMs: number;
+  lastMs?: number;
+  /** The last read has ended with the connection. */
+  wasCutOff?: boolean;
   isUsed: boolean;
   readonly dropping: AbortController;
 }
@@ -108,12 +113,27 @@ export class Readings<T> {
       value,
       problem,
       pauseMs = 0,
+      isCutOff,
     } = await entry.read(entry.dropping.signal).then(
-      (reading) => ({ ...reading, problem: undefined }),
-      (error) => ({ value: entry.outcome?.value, problem: readProblemOf(error), pauseMs: PAUSE.msAfterFailure }),
+      (reading) => ({ ...reading, problem: undefined, isCutOff: false }),
+      (error) => ({
+        value: entry.outcome?.value,
+        problem: readProblemOf(error),
+        pauseMs: PAUSE.msAfterFailure,
+        isCutOff: isUnanswered(error),
+      }),
     );
     this.#isReading = false;
-    entry.costMs = performance.now() - startedAt;
+    // An outage says nothing about the key, unless it comes with each read.
+    const mayRepeat = isCutOff && !entry.wasCutOff;
+    entry.wasCutOff = isCutOff;
+    if (mayRepeat) {
+      entry.dueAt = 0;
+      return this.#readNext();
+    }
+    const tookMs = isCutOff ? 0 : performance.now() - startedAt;
+    entry.costMs = Math.min(tookMs, entry.lastMs ?? tookMs);
+    entry.lastMs = tookMs;
     const costMs = [...this.#entries.values()].reduce((sum, each) => sum + each.costMs, 0);
     const waitMs = Math.max(this.#pauseMsMin(this.#entries.size), PAUSE.timesCost * costMs, pauseMs);
     entry.outcome = { value, problem, readAt: Date.now(), pauseMs: waitMs };

@@ -42,6 +42,9 @@ function maskJson(json: string): string {
   );
 }
 
+/** A syntax error names a piece of its input. An “invalid token” may be a real one. */
+const PARSERS_TOKEN = /(expected|unrecogni[sz]ed|illegal) tokens?$/i;
+
 /** For properties, YAML, XML and query strings: masks the rest of the line, and the lines that continue it. */
 function maskLines(text: string): string {
   let secret: { indent: number; isContinued: boolean } | undefined;
@@ -57,6 +60,7 @@ function maskLines(text: string): string {
       /([\w.-]+)(["']?\s{0,80}[=:>] ?|" value=)?/g,
     )) {
       if (separator === undefined || !looksSecret(name)) continue;
+      if (PARSERS_TOKEN.test(line.slice(Math.max(0, index - 16), index + name.length))) continue;
       secret = { indent, isContinued };
       return line.slice(0, index + all.length) + MASK;
     }

@@ -200,7 +200,7 @@ describe('an edit', () => {
     const subtree = await caller.call<{ znodes: object[] }>('export', { path: '/a' });
     const [root, , leaf] = subtree.znodes;
     const restore = (znodes: unknown[], overwrites = true) =>
-      caller.call('write', {
+      caller.write({
         edit: { kind: 'import', path: '/copy', overwrites, file: JSON.stringify({ ...subtree, znodes }) },
       });
     await expect(restore([root, leaf])).rejects.toThrow('/b/c without its parent');

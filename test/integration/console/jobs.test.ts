@@ -221,7 +221,7 @@ describe('an action on jobs', () => {
       contents: { value: { jobs: [{}, { id: 'reminder-fay' }, { id: jobId }] } },
     });
 
-    for (const body of [...ACTIONS.slice(0, -1), action('remove', jobId, 'delayed')]) await caller.call('write', body);
+    for (const body of [...ACTIONS.slice(0, -1), action('remove', jobId, 'delayed')]) await caller.write(body);
     await expect.poll(shown).toMatchObject({
       recipe: { details: { isPaused: true, counts: { waiting: 33, delayed: 2, failed: 0 } } },
     });
@@ -245,7 +245,7 @@ describe('an action on jobs', () => {
     for (const body of ACTIONS) await expect(caller.call('write', body)).rejects.toThrow('403');
     await caller.call('sign-in', { scheme: 'digest', username: 'ops', password: 'pw' });
     await expect.poll(async () => (await caller.poll())?.isConnected).toBe(true);
-    for (const body of ACTIONS) await caller.call('write', body);
+    for (const body of ACTIONS) await caller.write(body);
     const expected = (await owner.getACL(PATH)).acl;
     for (const paths = [PATH]; paths.length > 0;) {
       const path = paths.pop() ?? '';
@@ -288,7 +288,7 @@ describe('the console', () => {
         search: { state: 'done', matching: 0, sealed: 1, visited: 5, total: 5 },
         recipes: { isLoading: false, counts: { 'job-queue': 1, lock: 0 } },
       });
-    const effects = await caller.call('plan', { edit: { kind: 'create', path: `${inner}/x`, base64: '' } });
+    const { effects } = await caller.call('plan', { edit: { kind: 'create', path: `${inner}/x`, base64: '' } });
     expect(effects).toEqual([expect.any(String), expect.stringContaining(`${PATH}: this is a job queue`)]);
   });
 });

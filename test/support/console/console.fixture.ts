@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest';
 import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { type ConsoleOptions, startConsole } from 'zookeeper-console-ts';
 import { TestingServer, type TestingServerOptions } from 'zookeeper-server-ts/testing';
-import type { Hello, Query, Report } from '../../../console/src/api.ts';
+import type { Hello, Query, Question, Report } from '../../../console/src/api.ts';
 
 /** Closes the resource after the test, the newest one first. */
 export function kept<T extends AsyncDisposable>(resource: T): T {
@@ -78,6 +78,12 @@ export class Caller {
     const { status, text } = await this.send(`api/${name}`, JSON.stringify({ page: this.page, ensemble: 0, ...body }));
     if (status !== 200) throw new Error(`${status} ${text}`);
     return JSON.parse(text);
+  }
+
+  /** Plans a write, and confirms it. */
+  async write(body: object): Promise<void> {
+    const { scope } = await this.call<Question>('plan', body);
+    if ((await this.call('write', { ...body, scope })) !== null) throw new Error('The console asks again.');
   }
 
   async poll(query: Partial<Query> = {}): Promise<Report | undefined> {
