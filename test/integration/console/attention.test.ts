@@ -271,7 +271,7 @@ describe('the back end', () => {
       [action('/mail', 'clean-up', '', 'failed'), 'Changed no jobs, but not all'],
       [action('/report', 'constructor'), '400 The actions of a schedule'],
     ] as const)
-      await expect(caller.call('write', body)).rejects.toThrow(message);
+      await expect(caller.write(body)).rejects.toThrow(message);
     expect(await queue.counts()).toMatchObject({ failed: 1 });
   });
 });
