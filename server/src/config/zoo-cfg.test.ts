@@ -75,7 +75,7 @@ describe('parseZooCfg', () => {
       digestAuthEnabled: true,
       digestAuthAlgorithm: 'sha1',
       endsSessionsAhead: false,
-      admin: { host: '0.0.0.0', port: 8080, commandUrl: '/commands', idleTimeoutMs: 30_000 },
+      admin: { host: '0.0.0.0', port: 8080, commandUrl: '/commands', keepsDetailsLocal: true, idleTimeoutMs: 30_000 },
       prometheus: undefined,
       initialConfiguration: MINIMAL,
       systemProperties: new Map(),
