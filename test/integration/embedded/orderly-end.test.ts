@@ -1,6 +1,6 @@
 // @module-tag long
 /** The orderly end of a server fails no write of another process. `installation/` has Nest, Bun, Deno and Windows. */
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { BUSY_WRITER, BusyWriter, hostThat } from '../../support/embedded/busy-writer.fixture.ts';
@@ -51,6 +51,7 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       test.skip(whyNoTerminal() !== undefined, whyNoTerminal());
       const place = newPlace(test);
       const writer = startWriter(test, place);
+      mkdirSync(place.data);
       const zkcli = [process.execPath, join(place.cwd, '../node_modules/curator-ts/dist/zkcli.js')];
       for (let round = 0; round < ROUNDS; round++) {
         await using terminal = new Terminal([...zkcli, '-server', `file:${place.data}`], { HOME: place.cwd });
