@@ -232,6 +232,13 @@ describe('for scripts, zkcli', () => {
 });
 
 describe('lines from a pipe', () => {
+  it.each(['get /none', 'no-such-command'])(
+    'give the exit code 1 after %j, though a good line follows',
+    async (bad) => {
+      expect(await pipe(bad, 'ls /zookeeper')).toMatchObject({ code: 1, out: ['[config, quota]'] });
+    },
+  );
+
   it('are greeted, and done in one session, which is closed behind them', async () => {
     const { said, ended, child } = start('-server', server.connectString);
     child.stdin.end('create -e /e x\ngetEphemerals\nget /none\n');
@@ -292,7 +299,7 @@ describe('lines from a pipe', () => {
       'absolute path is /zookeeper/quota/q/a/zookeeper_limits',
       'quota for /q/a does not exist.',
     ]);
-    expect(code).toBe(0);
+    expect(code).toBe(1);
   });
 
   it('set rights on one znode or a whole tree, and tell which znodes refused', async () => {
@@ -319,7 +326,7 @@ describe('lines from a pipe', () => {
       'version No is not valid : /r',
       'Unknown perm type: z',
     ]);
-    expect(code).toBe(0);
+    expect(code).toBe(1);
   });
 
   it('delete trees in batches, and say when something is left', async () => {
