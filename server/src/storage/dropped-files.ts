@@ -6,6 +6,8 @@
  *     dropped-<number>-snapshot.<zxid>     only if a leader's snapshot has replaced the history
  */
 import type { Disk } from '../ports.ts';
+import type { Listings } from './background.ts';
+import type { Obsolete } from './retention.ts';
 import type { Step } from './steps.ts';
 
 /** An election drops a few transactions, and a snapshot drops a whole tree. */
@@ -29,6 +31,19 @@ export const droppedFilesIn = (disks: readonly Disk[]): DroppedFile[] =>
     .flatMap((disk) => disk.list().map((name) => ({ disk, name, match: NAME.exec(name) })))
     .flatMap(({ match, ...file }) => (match ? [{ ...file, change: Number(match[1]), isTree: Boolean(match[2]) }] : []))
     .sort((a, b) => b.change - a.change);
+
+/** The oldest change that keeps a whole tree. The others take next to no room. */
+export function oldestDroppedTree({ logDisk, snapshotDisk }: Listings): Obsolete {
+  const trees = snapshotDisk.list().filter((name) => NAME.exec(name)?.[2]);
+  const oldest = Math.min(...trees.map(changeOf));
+  const isOldest = (name: string): boolean => changeOf(name) === oldest;
+  return {
+    snapshots: trees.filter(isOldest),
+    logs: logDisk.list().filter((name) => isOldest(name) && !trees.includes(name)),
+  };
+}
+
+const changeOf = (name: string): number => Number(NAME.exec(name)?.[1]);
 
 export interface Dropping {
   /** Of the names of its files. */

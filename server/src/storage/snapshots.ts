@@ -4,6 +4,7 @@ import type { Database } from '../database.ts';
 import type { Disk, Done, RunLog } from '../ports.ts';
 import { PERSISTED_STAT_BYTES } from '../tree/znode.ts';
 import { type Listings, listFolders } from './background.ts';
+import { oldestDroppedTree } from './dropped-files.ts';
 import type { FoundFiles } from './found-files.ts';
 import { type Obsolete, obsoleteFiles, oldestFiles, removeObsolete } from './retention.ts';
 import type { SnapshotCompressor } from './snapshot-format.ts';
@@ -36,6 +37,8 @@ export interface PurgeOptions {
   readonly despiteLearners?: boolean;
   /** Also removes the files that the first start has found. Default: false. */
   readonly despiteFound?: boolean;
+  /** Removes only the oldest tree that a leader's snapshot has replaced. Default: false. */
+  readonly isForDropped?: boolean;
   /** Called when files have been removed, or the purge has failed. */
   readonly done?: Done;
 }
@@ -176,7 +179,7 @@ export class Snapshots {
     };
     let obsolete: Obsolete;
     try {
-      obsolete = isUrgent ? oldestFiles(options) : obsoleteFiles(options);
+      obsolete = (asked.isForDropped ? oldestDroppedTree : isUrgent ? oldestFiles : obsoleteFiles)(options);
       if (!despiteFound) obsolete = found?.spare(obsolete, folders) ?? obsolete;
     } catch (error) {
       failed(toError(error));

@@ -10,17 +10,17 @@ const MIB = 2 ** 20;
 const FILES = ['log.1', 'log.11', 'log.21', 'log.31', 'snapshot.15', 'snapshot.25', 'snapshot.35'];
 
 /** A volume of 160 MiB, which is short of room below 10 MiB. Each removed file frees 1 MiB. */
-function roomWith(freeBytes: number, { learnerAt = undefined, fails = '', fileBytes = MIB } = {}) {
+function roomWith(freeBytes: number, { learnerAt = undefined, fails = '', fileBytes = MIB, files = FILES } = {}) {
   const lines: string[] = [];
   const log = (line: string) => void lines.push(line);
   const runLog = { info: () => undefined, warn: log, error: log };
   const { disk, completeAll } = steppedDisk({
-    files: FILES.map((name) => [name, snapshotOf(new Database())[1]]),
+    files: files.map((name) => [name, snapshotOf(new Database())[1]]),
     onOperation: ({ kind }) => (kind === fails ? new Error('EIO') : undefined),
   });
   const space = (): Space => {
     if (fails === 'space') throw new Error('ENOSYS');
-    return { totalBytes: 160 * MIB, freeBytes: freeBytes + (FILES.length - disk.list().length) * fileBytes };
+    return { totalBytes: 160 * MIB, freeBytes: freeBytes + (files.length - disk.list().length) * fileBytes };
   };
   const disks = { logDisk: Object.assign(disk, { space, usedBy: () => fileBytes }), snapshotDisk: disk };
   const database = new Database({ lastZxid: toZxid(0x35n) });
@@ -57,6 +57,14 @@ test('logs that a learner is being sent stay while the write fits', () => {
 
 test('a write that does not fit waits, and takes the logs from a learner until it does', () => {
   expect(roomWith(1.5 * MIB, { learnerAt: 2n })).toMatchObject({ waited: true, left: FILES.slice(1) });
+});
+
+test.each([
+  [3, ['dropped-1-log.9', 'dropped-2-log.5', 'dropped-2-snapshot.4']],
+  [1.5, ['dropped-1-log.9']],
+])('with %d MiB free, a dropped tree goes only if the write needs its room', (mebibytes, left) => {
+  const files = ['dropped-1-log.9', 'dropped-2-log.5', 'dropped-2-snapshot.4', 'log.31', 'snapshot.35'];
+  expect(roomWith(mebibytes * MIB, { files }).left).toEqual([...left, 'log.31', 'snapshot.35']);
 });
 
 test('a write is tried after a purge has failed, which is logged once', () => {

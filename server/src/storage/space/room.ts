@@ -38,7 +38,7 @@ const PURGE_PAUSE_MS: Millis = 10_000;
  * 3. When room is short, it purges more than `snapRetainCount` allows, one snapshot at a time, down to the newest. It
  *    doesn't if its files are next to nothing: another program has then filled the volume.
  * 4. When a write would take the room of the next snapshot, the write waits for that work. Logs go even if a learner is
- *    being sent them. The learner starts again. Only now do the files go that the first start has found.
+ *    being sent them. The learner starts again. Only now do the files go that the first start has found, and dropped trees.
  *
  * While the server runs, the volumes are asked in the background. A write that fits waits only for the log's answer.
  *
@@ -207,6 +207,10 @@ export class Room implements LogRoom {
     };
     if (snapshots.purgeIn(folders, { done })) return true;
     if (!budget.isShort && !despiteLearners) return false;
+    if (despiteFound && snapshots.purgeIn(folders, { done, isForDropped: true })) {
+      this.#warnOnce(`${snapshotDisk.name}: room is short, so the tree goes that was kept as dropped-*`);
+      return true;
+    }
     const hasFound = this.#keepsFoundFiles(folders);
     if ((hasFound && !despiteFound) || !this.#isWorthFreeing(budget, folders)) return false;
     const urgent = { done, isUrgent: true, despiteFound };
