@@ -35,7 +35,7 @@ export const droppedFilesIn = (disks: readonly Disk[]): DroppedFile[] =>
 /** The oldest change that keeps a whole tree. The others take next to no room. */
 export function oldestDroppedTree({ logDisk, snapshotDisk }: Listings): Obsolete {
   const trees = snapshotDisk.list().filter((name) => NAME.exec(name)?.[2]);
-  const oldest = Math.min(...trees.map(changeOf));
+  const oldest = trees.reduce((least, name) => Math.min(least, changeOf(name)), Number.POSITIVE_INFINITY);
   const isOldest = (name: string): boolean => changeOf(name) === oldest;
   return {
     snapshots: trees.filter(isOldest),
