@@ -84,6 +84,8 @@ export class BacklogBytes {
   #guessed = 0;
   /** In transactions that are under way. */
   #sending = 0;
+  /** What was under way during the last measurement, which may have counted it too. */
+  #overlap = 0;
   #lastSequence: number | undefined;
   #looking: Promise<void> | undefined;
 
@@ -106,7 +108,7 @@ export class BacklogBytes {
 
   /** Whether {@link take} can answer for so many bytes. Otherwise it needs another look. */
   decides(bytes: number): boolean {
-    return this.#measured !== undefined || this.#fits(bytes);
+    return this.#fits(bytes) || (this.#measured !== undefined && !this.#fits(bytes - this.#overlap));
   }
 
   /** Reserves room until {@link onEnded}, or returns the refusal. */
@@ -182,6 +184,7 @@ export class BacklogBytes {
     this.#measured = measured;
     this.#added -= added;
     this.#guessed = 0;
+    this.#overlap = this.#added + this.#sending;
   }
 
   /** Unreadable items don't count, for no consumer would ever make room. */
