@@ -406,7 +406,7 @@ export class QuorumPeer {
     }
     if (this.#mayLeadSoon && message.kind === 'learnerInfo' && this.#earlyLearners.add(link, message)) {
       if (status.kind === 'learning') this.#earlyLearners.limit(now);
-      return [];
+      return status.kind === 'looking' ? this.#elect(this.#election.onArrived(message.learner, now), now) : [];
     }
     this.#earlyLearners.delete(link);
     return [{ kind: 'close', link, reason: NOT_LEADING }];
