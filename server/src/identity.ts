@@ -30,7 +30,7 @@ export interface Introduction {
   readonly run: string;
   readonly standing: Standing;
   readonly ensemble: EnsembleId | undefined;
-  /** It has served beside other members, so one that is empty now may have confirmed writes which it lacks. */
+  /** It has served beside other voters, so one that is empty now may have confirmed writes which it lacks. */
   readonly isShared: boolean;
   /** It has given up its tree. */
   readonly needsSnapshot: boolean;

@@ -378,6 +378,7 @@ export class StoredHistory {
   #newLog(lastZxid: Zxid, room: Room | undefined): TxnLog {
     const { config, clock, metrics, logDisk, onSynced, onSlowSync, onFailure, beforeLog } = this.#options;
     const keepNote: Step = (done) => (this.#note === undefined ? done(null) : this.#note.keep(done));
+    const noteFound: Step = (done) => this.#found.note(() => done(null));
     return new TxnLog({
       disk: logDisk,
       lastZxid,
@@ -391,7 +392,7 @@ export class StoredHistory {
       },
       forceSync: config.forceSync,
       marksEachSync: this.#options.marksEachSync,
-      beforeFile: (done) => inOrder(beforeLog === undefined ? [keepNote] : [beforeLog, keepNote], done),
+      beforeFile: (done) => inOrder([...(beforeLog === undefined ? [] : [beforeLog]), keepNote, noteFound], done),
       clock,
       syncWarningMs: config.syncWarningMs,
       onSyncTime: (ms) => metrics.summaries.fsynctime.record(ms),

@@ -27,35 +27,48 @@ export class FoundFiles {
   readonly #options: FoundFilesOptions;
   /** Files of this zxid and above are not found ones. */
   #end: bigint = ZERO_ZXID;
+  #isNoteDue = false;
 
   constructor(options: FoundFilesOptions) {
     this.#options = options;
   }
 
-  /** Reads the note after recovery, or writes it at the first start. */
+  /** Reads the note after recovery, or writes it at the first start. An empty folder gets none yet: old files may be moved in. */
   open(lastZxid: Zxid, done: () => void): void {
     const { snapshotDisk: disk, isKept, runLog } = this.#options;
     const read = attempt(() => (disk.list().includes(PURGE_NOTE_NAME) ? readText(disk, PURGE_NOTE_NAME, 19) : ''));
-    const failed = ({ message }: Error): void => {
-      this.#end = 1n << 64n;
-      runLog.warn(`${PURGE_NOTE_NAME} can't be used, so all files count as found at the first start: ${message}`);
-      done();
-    };
-    if ('error' in read) return failed(read.error);
+    if ('error' in read) return this.#onFailed(read.error, done);
     const noted = /^0x[\da-f]{16}\n$/.test(read.result) ? BigInt(read.result) : undefined;
     const end = lastZxid === ZERO_ZXID ? lastZxid : lastZxid + 1n;
     this.#end = noted ?? ZERO_ZXID;
     // A note beyond the history was written for other files.
     if (!isKept || (noted !== undefined && noted <= end)) return done();
     this.#end = end;
+    this.#isNoteDue = true;
+    if (end === ZERO_ZXID && noted === undefined) return done();
     if (end > ZERO_ZXID) {
       const kept = `the files up to zxid ${toHex(lastZxid)} stay until a write needs their room`;
       runLog.info(`old snapshots and logs are purged, but ${kept}. Set autopurge.purgeInterval to purge all, or none`);
     }
+    this.note(done);
+  }
+
+  /** Writes the note, if that is still to do. Call it before a log is created. */
+  note(done: () => void): void {
+    if (!this.#isNoteDue) return done();
+    this.#isNoteDue = false;
     // It needs no sync: if a power loss takes it, the next start only keeps more.
-    const line = Buffer.from(`0x${end.toString(16).padStart(16, '0')}\n`);
-    const write = onFile(disk, PURGE_NOTE_NAME, (file, next) => file.write(0, line, next));
-    write((error) => (error === null ? done() : failed(error)));
+    const line = Buffer.from(`0x${this.#end.toString(16).padStart(16, '0')}\n`);
+    const write = onFile(this.#options.snapshotDisk, PURGE_NOTE_NAME, (file, next) => file.write(0, line, next));
+    write((error) => (error === null ? done() : this.#onFailed(error, done)));
+  }
+
+  #onFailed({ message }: Error, done: () => void): void {
+    this.#end = 1n << 64n;
+    this.#options.runLog.warn(
+      `${PURGE_NOTE_NAME} can't be used, so all files count as found at the first start: ${message}`,
+    );
+    done();
   }
 
   /** Whether found files are there, and are to be kept. */

@@ -59,7 +59,7 @@ async function untilFiles(dir: string, condition: (names: string[]) => boolean):
 describe('the files of a server', () => {
   it('begin with an empty snapshot, and get a log with the first transaction', async () => {
     await using server = await start();
-    expect(await filesIn('data')).toEqual(['purge-from', 'snapshot.0']);
+    expect(await filesIn('data')).toEqual(['snapshot.0']);
     await create(server, 1);
     expect(await filesIn('data')).toEqual(['log.1', 'purge-from', 'snapshot.0', 'txnlog-synced']);
   });
@@ -169,7 +169,7 @@ describe('the files of a server', () => {
     await server.close();
     await writeFile(join(folder, 'data', 'version-2', 'snapshot.0'), Buffer.from('ZKSN'));
     await expect(start()).rejects.toBeInstanceOf(StorageError);
-    expect(await filesIn('data')).toEqual(['purge-from', 'snapshot.0']);
+    expect(await filesIn('data')).toEqual(['snapshot.0']);
   });
 });
 

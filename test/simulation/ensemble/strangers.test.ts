@@ -268,6 +268,17 @@ describe('an empty member', () => {
     expect([pathsOf(site, 's2'), site.written.length]).toEqual([site.written, 1]);
   });
 
+  it('votes for a single voter that has had an observer', async () => {
+    const site = new Installation();
+    const settings = ['server.9=s9:2888:3888:observer;2181'];
+    for (const name of ['s1', 's9']) site.start(name, EMPTY, { listed: ['s1'], settings });
+    await site.untilServing(['s1', 's9']);
+    await site.write('s1');
+    for (const name of ['s9', 's1', 's2']) site.start(name, undefined, { settings });
+    await site.untilServing(['s1', 's2']);
+    expect([pathsOf(site, 's2'), site.written.length]).toEqual([site.written, 1]);
+  });
+
   it('joins members that serve without a warning', async () => {
     const site = await new Installation().install();
     const name = followerOf(site);

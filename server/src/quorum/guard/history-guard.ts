@@ -111,14 +111,15 @@ export class HistoryGuard {
   /** An empty server would vote for any member, also for one that lacks the writes which its lost disk has confirmed. */
   #onMember({ server, isShared, standing }: Introduction): void {
     const { self, peer, step, runLog } = this.#options;
+    if (!isShared || peer.epochs.current > 0 || !peer.membership.isVoter(server)) return;
     // A voter that belongs to every quorum has every confirmed write.
-    if (!isShared || peer.epochs.current > 0 || !peer.membership.hasQuorum((voter) => voter !== server)) return;
+    if (!peer.membership.hasQuorum((voter) => voter !== server)) return;
     step({ kind: 'historyShared' });
-    const isNeeded = standing !== 'serving' && [self, server].every((each) => peer.membership.isVoter(each));
-    if (!isNeeded || this.#whyEmpty !== undefined) return;
+    if (standing === 'serving' || !peer.membership.isVoter(self) || this.#whyEmpty !== undefined) return;
     this.#whyEmpty =
       `it has no data, but server ${server} has, so it does not vote until it has copied a leader's. Start the other members. ` +
-      'If they can form no majority without it, stop all, and run "zkserver recover" on the one with the newest data';
+      'If they can form no majority without it, stop all, and run "zkserver recover" on the one with the newest data. ' +
+      'If you have emptied all members, restart this one';
     runLog.warn(`this server stays out: ${this.#whyEmpty}`);
   }
 
@@ -160,7 +161,7 @@ export class HistoryGuard {
     const other = notification.introduction;
     const isStranger = this.#isStranger(other);
     if (!isRollCall(notification)) {
-      if (other !== undefined && this.#options.peer.membership.isVoter(other.server)) this.#onMember(other);
+      if (other !== undefined) this.#onMember(other);
       return !isStranger;
     }
     // It has started after this server's own roll call, and will lead without an election.
@@ -295,7 +296,7 @@ export class HistoryGuard {
     const { self, peer, file, runLog, onFailure } = this.#options;
     if (this.#isClosed) return;
     if (changes.id?.state === 'confirmed') runLog.info(`this is ensemble ${changes.id.value}`);
-    const isShared = peer.membership.committed.hasOthersThan(self);
+    const isShared = peer.membership.committed.voters.some((voter) => voter !== self);
     file.change(this.#admission.hasServed ? { ...changes, isShared } : changes, (error) =>
       error === null ? saved?.() : onFailure(error),
     );

@@ -21,7 +21,7 @@ export interface Identity {
   readonly rivals: ReadonlyMap<string, string>;
   /** The tree differs from that of a quorum, and has not been replaced yet. */
   readonly differs: boolean;
-  /** Whether it has served beside other members. A stored file may not say. */
+  /** Whether it has served beside other voters. A stored file may not say. */
   readonly isShared?: boolean | undefined;
   /** Where this member has met the ensemble that a recovery has made of its own. */
   readonly successor?: string | undefined;
@@ -84,7 +84,8 @@ export class IdentityFile {
     if (!this.#newest.isShared) return;
     const what =
       'this is the data of a member of an ensemble, and no other member is listed. Alone, it would grant their locks a second time';
-    const remedy = 'Put its server.N lines back. To use the data alone, stop the others, and run "zkserver recover"';
+    const remedy =
+      'Put its server.N lines back. To use the data alone, stop the others, and run "zkserver recover" with its zoo.cfg, or with file:FOLDER';
     throw new StorageError('FOLDER_UNUSABLE', `${what}. ${remedy}`, { file: this.#disk.name });
   }
 
