@@ -1,5 +1,6 @@
 // @module-tag long
 /** Every message and command that advises or causes a deletion of a server's data, followed to the letter beside a healthy majority. */
+import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -70,7 +71,9 @@ async function rejoinAsLogged(scene: Scene, text: string): Promise<void> {
   );
 }
 
+/** The folder becomes that of another ensemble, of one member. */
 async function serveAlone(server: ConfiguredServer): Promise<void> {
+  fs.writeFileSync(inData(server, 'ensemble-id'), `id=${randomBytes(8).toString('hex')},confirmed,1\nshared=false\n`);
   const settings = fs.readFileSync(server.zooCfg, 'utf8');
   fs.writeFileSync(server.zooCfg, settings.replace(/^server\..*/gm, ''));
   const client = await (await server.start()).connect();
@@ -149,6 +152,27 @@ const DELETIONS: readonly Deletion[] = [
       await (await hurt.start()).connect();
       await untilLogged(hurt, "delete them when you don't need them");
       for (const file of filesOf(hurt, 'aside-')) fs.rmSync(file);
+    },
+  },
+  {
+    name: 'a member without its lines is told to put them back',
+    sources: ['storage/identity/identity-file.ts'],
+    async follow({ hurt }) {
+      const settings = fs.readFileSync(hurt.zooCfg, 'utf8');
+      fs.writeFileSync(hurt.zooCfg, settings.replace(/^server\..*/gm, ''));
+      await expect(hurt.start()).rejects.toThrow('Put its server.N lines back');
+      fs.writeFileSync(hurt.zooCfg, settings);
+    },
+  },
+  {
+    name: 'an empty member beside one that lags is told to wait for the others',
+    sources: ['quorum/guard/history-guard.ts'],
+    async follow({ hurt, others: [kept, emptied] }) {
+      for (const server of [kept, emptied]) await server.stop();
+      emptyFolders(emptied);
+      await hurt.start();
+      await untilLogged(await emptied.start(), 'Start the other members');
+      await kept.start();
     },
   },
   {
