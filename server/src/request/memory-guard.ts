@@ -2,6 +2,7 @@ import type { SessionId } from 'zookeeper-protocol-ts';
 import type { DataTree } from '../tree/data-tree.ts';
 import { CONTAINER_OWNER } from '../tree/owner.ts';
 import { isEphemeralOutlook, type OutstandingChanges, type ZnodeOutlook } from './outstanding-changes.ts';
+import { isUnused, UnusedContainers } from './unused-containers.ts';
 
 const MIB = 1024 * 1024;
 /** For Node itself and the buffers. */
@@ -19,16 +20,20 @@ const Reserve = {
   smallChange: 2,
   /** Whatever comes with a delete, or puts back what its session has deleted: a result, a follow-up, a dead letter. */
   finish: 3,
-  /** The parent of a lock. Also the first few small writes of any session, such as a new consumer's folder. */
-  container: 4,
+  /** The first few znodes without data of any session, such as a new consumer's folder. */
+  firstFolder: 4,
+  /** The parent of a lock. */
+  container: 5,
   /** A lock, a participant, a worker. */
-  ephemeral: 5,
+  ephemeral: 6,
   /** A transaction that only moves znodes, as the claim of a job does. */
-  move: 6,
+  move: 7,
 } as const;
 
 /** The part of the limit that all reserves take together. */
 const RESERVES_SHARE = 1 / 16;
+/** The part of the limit for the unused containers of one session. Its further ones are hardly the parents of locks. */
+const UNUSED_SHARE = 1 / 2048;
 const SMALL_BYTES = 4096;
 /** The further ephemerals of a session are hardly locks. */
 const EPHEMERALS_MAX = 1000;
@@ -50,6 +55,14 @@ interface Effect {
   readonly memoryBytes: number;
 }
 
+/** The session of a write, as it would be after that write. */
+interface Writer {
+  readonly session: SessionId;
+  /** It has added little more to the full tree than it has deleted. */
+  readonly isModest: boolean;
+  readonly hasManyUnused: boolean;
+}
+
 /**
  * Keeps the tree within the memory limit. All members hold the same tree, so they would be killed together, and again at
  * each start. It judges by the size of the tree, because the memory of the process hardly falls after deletes.
@@ -64,6 +77,7 @@ export class MemoryGuard {
   #baseBytes: number;
   /** What sessions have deleted of a nearly full tree, less what they have added. Negative only while it is full. */
   readonly #freedBytes = new Map<SessionId, number>();
+  readonly #unused = new Map<SessionId, UnusedContainers>();
 
   constructor(options: MemoryGuardOptions) {
     this.#options = options;
@@ -81,6 +95,7 @@ export class MemoryGuard {
     this.#baseBytes = Math.max(this.#fullBytes, Math.min(this.#baseBytes, treeBytes));
     if (treeBytes < this.#fullBytes - limitBytes * RESERVES_SHARE) {
       if (this.#freedBytes.size > 0) this.#freedBytes.clear();
+      if (this.#unused.size > 0) this.#unused.clear();
       return undefined;
     }
     const effects = this.#effectsSince(mark);
@@ -88,12 +103,12 @@ export class MemoryGuard {
     const freed = this.#freedBytes.get(session) ?? 0;
     const isFull = treeBytes > this.#fullBytes;
     if (isFull && sum(effects) > 0) {
-      const putsBack = freed > 0 && lasting <= freed + SMALL_BYTES;
-      const least = Math.max(reserveOfWhole(effects), putsBack ? Reserve.finish : Reserve.none);
+      const isModest = lasting <= freed + SMALL_BYTES;
+      const least = Math.max(reserveOfWhole(effects), isModest && freed > 0 ? Reserve.finish : Reserve.none);
+      const newUnused = effects.filter((effect) => isNewContainer(effect) && isUnused(changes.get(effect.znode.path)));
+      const hasManyUnused = newUnused.length > 0 && !this.#mayLeave(session, newUnused);
       const lacksRoom = (effect: Effect): boolean => {
-        const own = this.#reserveOf(effect, session);
-        const isModest = own !== Reserve.none && !isEphemeralOutlook(effect.znode) && lasting <= freed + SMALL_BYTES;
-        const reserve = Math.max(least, own, isModest ? Reserve.container : Reserve.none);
+        const reserve = Math.max(least, this.#reserveOf(effect, { session, isModest, hasManyUnused }));
         const reserveBytes = (limitBytes * RESERVES_SHARE * reserve) / Reserve.move;
         return effect.memoryBytes > 0 && (reserve === Reserve.none || treeBytes > this.#baseBytes + reserveBytes);
       };
@@ -106,6 +121,8 @@ export class MemoryGuard {
         );
         return path;
       }
+      for (const { znode, memoryBytes } of newUnused)
+        this.#unused.get(session)?.add(znode.path.toString(), memoryBytes);
     }
     const left = Math.min(freed - lasting, limitBytes * RESERVES_SHARE);
     if (left > 0 || (left < 0 && isFull)) this.#freedBytes.set(session, left);
@@ -115,6 +132,15 @@ export class MemoryGuard {
 
   onSessionClosed(session: SessionId): void {
     this.#freedBytes.delete(session);
+    this.#unused.delete(session);
+  }
+
+  /** Whether the session has room for these unused containers beside its earlier ones. */
+  #mayLeave(session: SessionId, containers: readonly Effect[]): boolean {
+    const { changes, limitBytes } = this.#options;
+    const unused = this.#unused.getOrInsertComputed(session, () => new UnusedContainers(changes));
+    for (const _ of containers) unused.review();
+    return unused.bytes + sum(containers) <= limitBytes * UNUSED_SHARE;
   }
 
   #effectsSince(mark: number): Effect[] {
@@ -128,13 +154,14 @@ export class MemoryGuard {
     return [...byPath.values()];
   }
 
-  #reserveOf({ znode, count, memoryBytes }: Effect, session: SessionId): number {
+  #reserveOf({ znode, count, memoryBytes }: Effect, { session, isModest, hasManyUnused }: Writer): number {
     if (memoryBytes > SMALL_BYTES) return Reserve.none;
     if (count === 0) return Reserve.smallChange;
     if (isEphemeralOutlook(znode) && this.#options.tree.ephemeralCountOf(session) < EPHEMERALS_MAX)
       return Reserve.ephemeral;
     if (znode.dataLength > 0) return Reserve.none;
-    return znode.owner === CONTAINER_OWNER ? Reserve.container : Reserve.emptyZnode;
+    if (znode.owner === CONTAINER_OWNER) return hasManyUnused ? Reserve.emptyZnode : Reserve.container;
+    return isModest && !isEphemeralOutlook(znode) ? Reserve.firstFolder : Reserve.emptyZnode;
   }
 }
 
@@ -145,5 +172,7 @@ function reserveOfWhole(effects: readonly Effect[]): number {
   const isMove = effects.filter(({ count }) => count > 0).length <= deleted && sum(effects) <= deleted * SMALL_BYTES;
   return isMove ? Reserve.move : Reserve.finish;
 }
+
+const isNewContainer = ({ znode, count }: Effect): boolean => count > 0 && znode.owner === CONTAINER_OWNER;
 
 const sum = (effects: readonly Effect[]): number => effects.reduce((all, { memoryBytes }) => all + memoryBytes, 0);

@@ -7,7 +7,7 @@ import { type ConnectedOptions, connected } from '../../support/recipes/clients.
 export const NO_JOBS = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 };
 
 const unused = () => undefined;
-const SILENT = { debug: unused, info: unused, warn: unused, error: unused };
+export const SILENT = { debug: unused, info: unused, warn: unused, error: unused };
 
 /** @returns also what the queue has told nobody else */
 export function newJobs(client: CuratorFramework, options: JobQueueOptions<string> = {}, path = '/jobs') {

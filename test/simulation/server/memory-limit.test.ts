@@ -1,12 +1,12 @@
 /** A client runs away, each time with another kind of write, on a server that knows its memory limit. */
 // @module-tag long
 import { expect, it } from 'vitest';
-import type { CuratorFramework } from 'zookeeper-client-ts';
+import { CuratorFramework } from 'zookeeper-client-ts';
 import { OPEN_ACL } from 'zookeeper-protocol-ts';
 import { lockManager } from 'zookeeper-recipes-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { consumerOf, drain, newQueue, next, numbers } from '../../support/recipes/queue.fixture.ts';
-import { NO_JOBS, withJobs } from '../jobs/jobs.fixture.ts';
+import { NO_JOBS, SILENT, withJobs } from '../jobs/jobs.fixture.ts';
 
 const LIMIT_BYTES = 8 * 2 ** 20;
 const FULL_BYTES = LIMIT_BYTES / 8;
@@ -29,6 +29,11 @@ const RUNAWAYS: Record<string, Write> = {
   'large ephemerals': (client, path) => client.create(path, { data: LARGE, mode: 'EPHEMERAL' }),
   'small ephemerals': (client, path) => client.create(path, { data: '', mode: 'EPHEMERAL' }),
   'containers with data': (client, path) => client.create(path, { data: LARGE, mode: 'CONTAINER' }),
+  containers: (client, path) => client.createContainers(path),
+  'parents of refused znodes': (client, path) =>
+    client.create(`${path}/state`, { data: 'x', containers: true }).catch(async (error: unknown) => {
+      if ((await client.checkExists(path)) === undefined) throw error;
+    }),
   'new data': afterCreate((client, path) => client.setData(path, LARGE)),
   'long ACLs': afterCreate((client, path) => client.setACL(path, longAcl(path))),
   transactions: (client, path) => client.transaction([client.op.check('/'), client.op.create(path, { data: LARGE })]),
@@ -68,6 +73,48 @@ it.each(Object.entries(RUNAWAYS))('%s are stopped, and locks, jobs and messages 
 
   await run.performElsewhere(() => run.other.delete('/runaway', { children: true }));
   await run.performElsewhere(() => run.other.create('/again', { data: LARGE }));
+});
+
+it('a session takes ever new locks in a full tree, because their parents are used', async () => {
+  const { run } = await withJobs({}, WORLD);
+  await runAway(run, RUNAWAYS['empty znodes'] as Write);
+  for (const name of numbers(100))
+    await run.perform(() => lockManager(run.client, '/locks').request(name, () => undefined));
+});
+
+it('locks and a first consumer go on after many short sessions have written a little each', async () => {
+  const { run } = await withJobs({}, WORLD);
+  const { queue } = newQueue(run.client);
+  await run.perform(() => queue.put('message'));
+  await runAway(run, RUNAWAYS['large znodes'] as Write);
+  const writeAlone = (name: string, write: Write) => {
+    const process = run.world.spawn(name, { usesPromises: true });
+    const client = CuratorFramework.builder()
+      .connectString('s1:2181')
+      .logger(SILENT)
+      .ports(process.clientPorts)
+      .build();
+    let isOver = false;
+    void process.act(async () => {
+      client.start();
+      await write(client, `/runaway/${name}`).catch(() => undefined);
+      await client.close();
+      isOver = true;
+    });
+    return run.runUntil(() => isOver, 10_000);
+  };
+  // The second size takes what the first one leaves.
+  for (const [bytes, sessions] of [
+    [3000, 150],
+    [100, 30],
+  ] as const) {
+    const write = afterCreate((client, path) => client.setData(path, Buffer.alloc(bytes)));
+    for (const n of numbers(sessions)) await writeAlone(`short-${bytes}-${n}`, write);
+  }
+  expect(run.server.database.tree.memoryBytes).toBeGreaterThan(FULL_BYTES + LIMIT_BYTES / 64);
+
+  await run.perform(() => lockManager(run.client, '/locks').request('payroll', () => undefined));
+  expect(await run.perform(() => drain(consumerOf(queue), 1))).toEqual(['message']);
 });
 
 it('a refused transaction names the part that has no room', async () => {
