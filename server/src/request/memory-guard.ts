@@ -38,6 +38,18 @@ const SMALL_BYTES = 4096;
 /** The further ephemerals of a session are hardly locks. */
 const EPHEMERALS_MAX = 1000;
 
+/** The size of a full tree. A member holds two trees while it reads a snapshot from its leader. */
+export const fullBytesUnder = (limitBytes: number): number =>
+  Math.max((limitBytes - PROCESS_BYTES) / 2, limitBytes / 8);
+
+/** For the log, with the remedy. */
+export function whyFull(treeBytes: number, limitBytes: number): string {
+  const neededBytes = Math.min(2 * treeBytes + PROCESS_BYTES, 8 * treeBytes);
+  const [tree, limit] = [treeBytes, limitBytes].map((bytes) => Math.round(bytes / MIB));
+  const remedy = `delete znodes, or raise the limit above ${Math.ceil(neededBytes / MIB)} MiB`;
+  return `a tree of ${tree} MiB fills a memory limit of ${limit} MiB: ${remedy}`;
+}
+
 export interface MemoryGuardOptions {
   /** The server's memory limit. */
   readonly limitBytes: number;
@@ -71,7 +83,6 @@ interface Writer {
  */
 export class MemoryGuard {
   readonly #options: MemoryGuardOptions;
-  /** The size of a full tree. A member holds two trees while it reads a snapshot from its leader. */
   readonly #fullBytes: number;
   /** Where the reserves begin. A tree that was larger already has them too, or it could not drain. */
   #baseBytes: number;
@@ -81,7 +92,7 @@ export class MemoryGuard {
 
   constructor(options: MemoryGuardOptions) {
     this.#options = options;
-    this.#fullBytes = Math.max((options.limitBytes - PROCESS_BYTES) / 2, options.limitBytes / 8);
+    this.#fullBytes = fullBytesUnder(options.limitBytes);
     this.#baseBytes = options.changes.memoryBytes;
   }
 
@@ -114,11 +125,7 @@ export class MemoryGuard {
       };
       const path = effects.find(lacksRoom)?.znode.path.toString();
       if (path !== undefined) {
-        const [tree, limit] = [treeBytes, limitBytes].map((bytes) => Math.round(bytes / MIB));
-        const remedy = 'delete znodes, or raise the limit';
-        onRefused(
-          `a write of ${path} is refused: a tree of ${tree} MiB fills a memory limit of ${limit} MiB: ${remedy}`,
-        );
+        onRefused(`a write of ${path} is refused: ${whyFull(treeBytes, limitBytes)}`);
         return path;
       }
       for (const { znode, memoryBytes } of newUnused)

@@ -177,3 +177,16 @@ it('a server without an address listens only on loopback', async () => {
   await using server = await ZooKeeperServer.start({ dataDir: folder, clientPort: 0 });
   expect(server.address.host).toBe('127.0.0.1');
 });
+
+it('a server warns at its start if the stored tree is full under its memory limit', async () => {
+  const first = await start();
+  await create(first, 40, 'n'.repeat(20_000));
+  await first.close();
+  const warningsUnder = async (mib: number) => {
+    lines = [];
+    await (await start({ memoryBytesMax: mib * 2 ** 20 })).close();
+    return lines.filter((line) => line.includes('fills a memory limit'));
+  };
+  expect(await warningsUnder(16)).toEqual([]);
+  expect(await warningsUnder(8)).toEqual([expect.stringContaining('delete znodes, or raise the limit above 13 MiB')]);
+});

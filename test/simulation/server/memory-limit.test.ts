@@ -117,6 +117,17 @@ it('locks and a first consumer go on after many short sessions have written a li
   expect(await run.perform(() => drain(consumerOf(queue), 1))).toEqual(['message']);
 });
 
+it('a job queue names the memory limit among the causes', async () => {
+  const warnings: string[] = [];
+  const warn = (line: string) => void warnings.push(line);
+  const { run, jobs } = await withJobs({}, { ...WORLD, logger: { ...SILENT, warn, error: warn } });
+  await run.perform(() => jobs.addBulk(numbers(20).map((data) => ({ data }))));
+  await runAway(run, RUNAWAYS['large znodes'] as Write);
+  jobs.work(() => LARGE + LARGE);
+  await run.runFor(5000);
+  expect(warnings).toContainEqual(expect.stringContaining("has filled a hard quota or the servers' memory"));
+});
+
 it('a refused transaction names the part that has no room', async () => {
   const { run } = await withJobs({}, WORLD);
   await runAway(run, RUNAWAYS['large znodes'] as Write);
