@@ -1,6 +1,7 @@
 /**
  * A recipe may find its znode made already, as the parent of another recipe's znodes. Such a parent is a container, which
- * the servers delete with its last child. What the recipe stores there must stay all the same.
+ * the servers delete with its last child. Ours also delete an empty one that gets no child for five minutes. What the recipe
+ * stores there must stay all the same.
  *
  * | the servers | a value | an empty value | a barrier |
  * | --- | --- | --- | --- |
@@ -46,12 +47,29 @@ export async function keepValue(client: CuratorFramework, path: string, write: V
   } catch (cause) {
     if (hasCode(cause, 'NODE_EXISTS', 'NO_NODE')) return hasCode(cause, 'NODE_EXISTS');
     if (!hasCode(cause, 'NO_AUTH')) throw cause;
-    // No sweep takes a container that has never had a child, and this client can't give it one.
-    if (!hasHadChildren(stat)) return true;
+    // This client can't give it a child. Without one so far, it stays on Apache's servers, and on ours if it has data.
+    if (!hasHadChildren(stat) && (answer === undefined || data.length > 0)) return true;
     const problem = `${path} may be a container, which the servers would delete with its value`;
     const remedy = 'grant CREATE there, so that a child can keep it, or create the znode with its first value';
     throw new NoAuthError(`${problem}: ${remedy}`, { path, cause });
   }
+}
+
+/**
+ * Call it for a znode whose data a recipe takes as its value without a write. It acts only if the server says that this is
+ * a container: a reader must not leave an anchor on a guess.
+ */
+export async function keepFound(
+  client: CuratorFramework,
+  path: string,
+  stat: Stat,
+  signal: AbortSignal,
+): Promise<void> {
+  if (!isBlank(stat) || !(await askServer(client, path, signal))?.isContainer) return;
+  await keepValue(client, path, { data: new Uint8Array(), stat, signal }).catch((error: unknown) => {
+    // A client may be meant to read only.
+    if (!hasCode(error, 'NO_AUTH')) throw error;
+  });
 }
 
 /** Call it for a barrier's znode that exists. Resolves to false if it is gone by now. @throws RecipeStateError */

@@ -51,7 +51,10 @@ export async function createPathForItem(
   await client.createContainers(path);
 }
 
-/** The server deletes only a container that has had a child. So this one gets a child for the length of a transaction. */
+/**
+ * Apache's server deletes only a container that has had a child, and ours deletes any other only after five minutes. So this
+ * one gets a child for the length of a transaction.
+ */
 async function createTemporary(client: CuratorFramework, path: string): Promise<void> {
   const { op } = client;
   const child = joinPath(path, MARK_PREFIX);

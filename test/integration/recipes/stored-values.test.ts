@@ -1,6 +1,6 @@
 /** What a program or a recipe has stored does not vanish, and no recipe's own folder stays. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type CuratorFramework, connect, OPEN_ACL, SchemaSet } from 'zookeeper-client-ts';
+import { type CuratorFramework, connect, OPEN_ACL, Permission, SchemaSet } from 'zookeeper-client-ts';
 import {
   bytes,
   DistributedAtomicValue,
@@ -35,7 +35,7 @@ async function start() {
     onTestFinished(() => client.close());
     return client;
   };
-  return { server, open, client: await open(), sweep: () => clock.advance(180_000) };
+  return { server, clock, open, client: await open(), sweep: () => clock.advance(180_000) };
 }
 
 const textAt = (client: CuratorFramework, path: string): Promise<string | undefined> =>
@@ -69,6 +69,25 @@ describe('in a container', () => {
     expect([await textAt(client, '/barrier'), events]).toEqual(['', []]);
     await barrier.removeBarrier();
     await barrier.waitOnBarrier();
+  });
+
+  it.each(Object.entries(CONTAINERS))("a shared value's empty seed stays in %s", async (_, make) => {
+    const { client, clock } = await start();
+    const empty = await make(client, '/value');
+    await using value = await new SharedValue(client, '/value', Buffer.alloc(0)).start();
+    if ((await client.getChildren('/value')).length > 0) await empty();
+    await clock.advance(400_000);
+    await value.setValue(Buffer.from('new'));
+    expect(await textAt(client, '/value')).toBe('new');
+  });
+
+  it('an empty value is refused if its client can keep an unused container neither by ACL nor by a child', async () => {
+    const { client } = await start();
+    const acl = OPEN_ACL.map((entry) => ({ ...entry, perms: Permission.READ | Permission.WRITE }));
+    await client.create('/value', { mode: 'CONTAINER', data: '', acl });
+    await using value = await new SharedValue(client, '/value', '', TEXT).start();
+    await expect(value.setValue('')).rejects.toThrow('grant CREATE there');
+    await value.setValue('new');
   });
 
   it('a model stores its value under schemas that allow no other path', async () => {
