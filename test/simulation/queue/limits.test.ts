@@ -5,6 +5,7 @@ import {
   DistributedDelayQueue,
   DistributedIdQueue,
   DistributedPriorityQueue,
+  DistributedQueue,
   SimpleDistributedQueue,
   string,
 } from 'zookeeper-recipes-ts';
@@ -211,4 +212,27 @@ it('put and take wait for a connection only as long as the calls of the client',
     () => new SimpleDistributedQueue(run.client, '/raw').take(),
   ])
     await expect(run.perform<unknown>(call)).rejects.toMatchObject({ code: 'CONNECTION_LOSS' });
+});
+
+it.each([
+  ['folder', false],
+  ['znode', true],
+])("a consumer names the remedies if a hard quota has no room for its lock's %s", async (_, hasFolder) => {
+  const run = await connected();
+  const queueWith = (options = {}) => new DistributedQueue(run.client, '/app/queue', { serializer, ...options });
+  const queue = queueWith();
+  const errors: Error[] = [];
+  queue.on('error', (error) => errors.push(error));
+  await run.perform(async () => {
+    await queue.put('message');
+    if (hasFolder) await run.client.create('/app/queue-locks');
+    const data = 'count=-1,bytes=-1=;countHardLimit=3';
+    await run.client.create('/zookeeper/quota/app/zookeeper_limits', { parents: true, data });
+    await run.client.create('/zookeeper/quota/app/zookeeper_stats', { data: 'count=0,bytes=0' });
+    queue.onMessage(() => undefined);
+  });
+  await run.runFor(1000);
+  expect(errors[0]).toMatchObject({ code: 'QUOTA_EXCEEDED', message: expect.stringMatching(/raise.*lockPath/) });
+  await run.perform(() => queue.close());
+  expect(await run.perform(() => drain(consumerOf(queueWith({ lockPath: '/locks' })), 1))).toEqual(['message']);
 });
