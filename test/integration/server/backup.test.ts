@@ -315,10 +315,11 @@ describe('an ensemble', () => {
 
   it('takes the backup also if it had an election without the restored member', async () => {
     const [first, second, third] = await ConfiguredServer.three(...UNLIMITED);
-    for (const member of [first, second]) await member.start();
-    await (await first.connect()).create('/a');
+    for (const member of [first, second, third]) await member.start();
+    await (await third.connect()).create('/a');
+    await (await first.connect()).sync('/a');
     const backup = await backUp(first);
-    await Promise.all([first.stop(), second.stop()]);
+    await Promise.all([first.stop(), second.stop(), third.stop()]);
     await second.start();
     await (await (await third.start()).connect()).create('/b');
     await Promise.all([second.stop(), third.stop()]);
