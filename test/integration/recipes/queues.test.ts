@@ -486,6 +486,8 @@ describe('delivery at-least-once', () => {
     for (const expected of ['a', 'b', 'a', 'b']) {
       const message = await takeOne(consumer);
       expect(message.value).toBe(expected);
+      // A pause is longer by the round trip of its lock, so two that begin together may end in either order.
+      if (expected === 'b') await sleep(300);
       await message.requeue();
     }
     expect(await childrenOf(client, '/queue')).toEqual(['queue-0000000000', 'queue-0000000001']);
