@@ -35,6 +35,9 @@ export interface BackupHttpOptions {
 /** When a server whose files are gone stopped serving. Its backup has no later write. */
 export const STRANDED_HEADER = 'stranded_since';
 
+/** Which data a backup is of. Only backups with the same mark replace each other. */
+export const MARK_HEADER = 'data_mark';
+
 /** The intervals are those that Apache ZooKeeper 3.9.5 enforces by default. */
 const RULES = {
   snapshot: { method: 'GET', intervalMs: 300 },
@@ -124,6 +127,7 @@ export class BackupHttp {
     const isStreamed = (query.get('streaming') ?? 'true').toLowerCase() === 'true';
     const view = core.server.view();
     if (view.stranded !== undefined && !isStreamed) throw new CommandRefusal(503, view.stranded.reason);
+    if (core.dataMark !== undefined) response.setHeader(MARK_HEADER, core.dataMark);
     if (view.stranded !== undefined) {
       const { sinceWallMs } = view.stranded;
       return this.#limited('snapshot', () => this.#rescue(view, sinceWallMs, response, onDone));

@@ -37,6 +37,11 @@ export class RunningCore {
     return this.#server;
   }
 
+  /** What marks the backups of its data. */
+  get dataMark(): string | undefined {
+    return this.#options.folders.mark;
+  }
+
   start(): Promise<Address> {
     return new Promise((resolve, reject) => {
       this.#server.start((outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.address)));

@@ -52,6 +52,13 @@ it('backup removes only its own old files, and keeps the new one if the clock ha
   expect(fs.readdirSync(folder).filter((name) => name.startsWith('.backup-'))).toHaveLength(1);
 });
 
+it('backup rotates although its dataDir leads elsewhere, as a relative one does from another folder', async () => {
+  const { server, backup, list } = await prepare();
+  fs.writeFileSync(server.zooCfg, fs.readFileSync(server.zooCfg, 'utf8').replace(/^dataDir=.*/m, '$&-elsewhere'));
+  const [, second] = /^0 saved (.*): /.exec(await backup());
+  expect(list()).toEqual([second]);
+});
+
 async function gaugeOf({ running }: ConfiguredServer) {
   const page = await (await fetch(`http://127.0.0.1:${running.prometheusAddress?.port}/metrics`)).text();
   return page.match(/(?<=^last_backup_timestamp_seconds ).*/gm)?.map(Number);
@@ -133,6 +140,13 @@ it.each([
   await harm(scene);
   expect(await scene.backup()).toMatch(new RegExp(`^1 .*${message}`));
   expect([scene.list(), note()]).toEqual([[scene.first], noted]);
+});
+
+it.each([{}, { data_mark: '../mark' }])('backup removes nothing, and warns, if the server sends %j', async (mark) => {
+  const scene = await prepare();
+  await answering((response, bytes) => response.writeHead(200, { last_zxid: '0x1', ...mark }).end(bytes))(scene);
+  expect(await scene.backup()).toMatch(/^0 saved .*\nwarning: no backup is removed/);
+  expect(scene.list()).toHaveLength(2);
 });
 
 it('backup refuses to keep none', async () => {

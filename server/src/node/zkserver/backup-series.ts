@@ -4,33 +4,21 @@
  *
  * Invariant: only backups with the mark of the present data are ever removed.
  */
-import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hideFromGit } from 'zookeeper-protocol-ts/folder/internal';
-import { versionFolder } from '../data-folders.ts';
-import { dataIdFileIn, readDataId } from '../data-id.ts';
 
 const BACKUP_NAME = /^backup-\d{8}T\d{6}\.\d{3}Z$/;
 
 export class BackupSeries {
   readonly to: string;
-  readonly #folder: string;
   /** Undefined if the data has no id. */
   readonly #mark: string | undefined;
 
   /** Makes the folder of the backups, and removes what a killed run has left there. */
-  constructor({ to, dataDir }: { readonly to: string; readonly dataDir: string }) {
+  constructor({ to, mark }: { readonly to: string; readonly mark: string | undefined }) {
     this.to = to;
-    this.#folder = versionFolder(dataDir);
-    const id = readDataId(this.#folder);
-    // A copy of a folder has the same id.
-    this.#mark =
-      id &&
-      createHash('sha256')
-        .update(`${id} ${realpathSync(this.#folder)}`)
-        .digest('hex')
-        .slice(0, 16);
+    this.#mark = mark;
     mkdirSync(to, { recursive: true, mode: 0o700 });
     hideFromGit(to, ['/backup-*T*Z', '/.backup-*T*Z.*']);
     for (const name of this.#namesWith(`${this.#suffix}.unchecked`))
@@ -58,8 +46,8 @@ export class BackupSeries {
     if (others.length === 0) return;
     if (this.#mark !== undefined)
       return console.log(`kept ${others.length} in ${this.to} that may be of other data: delete those yourself`);
-    const remedy = "Run this as the server's user. If that file is missing, the server's next start writes it";
-    console.error(`warning: no backup is removed, because ${dataIdFileIn(this.#folder)} can't be read. ${remedy}`);
+    const remedy = 'Our server writes that file at its next start';
+    console.error(`warning: no backup is removed, because the data has no version-2/data-id. ${remedy}`);
   }
 
   get #suffix(): string {

@@ -8,8 +8,9 @@ import { readBackup } from '../../admin/restore.ts';
 import type { ServerConfig } from '../../config/config.ts';
 import type { Done, Millis } from '../../ports.ts';
 import { snapshotSlices } from '../../storage/snapshot-writer.ts';
-import { STRANDED_HEADER } from '../backup-http.ts';
+import { MARK_HEADER, STRANDED_HEADER } from '../backup-http.ts';
 import { versionFolder } from '../data-folders.ts';
+import { isDataMark, readDataMark } from '../data-id.ts';
 import { FileDisk, spaceOf } from '../file-disk.ts';
 import { folderPathOf, pathInFolderString } from '../file-tools/folder-argument.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
@@ -59,7 +60,7 @@ async function backUpFolder(to: string, folder: string, keep: number): Promise<v
   const options = { database: readLiveFolder(folder), withDigest: true, withLastZxid: true };
   let bytes = 0;
   for (const slice of snapshotSlices(options)) bytes += slice.length;
-  const series = new BackupSeries({ to, dataDir: folder });
+  const series = new BackupSeries({ to, mark: readDataMark(versionFolder(folder)) });
   const name = await saveInto(series, { contents: snapshotSlices(options), bytes, wallMs, dataFolders: [folder] });
   series.rotate(name, keep);
 }
@@ -71,15 +72,17 @@ async function backUpServer(to: string, login: string, keep: number, given: Conf
   const { dataDir, dataLogDir } = config;
   // Before the work, which a lack of memory may kill.
   const canNote = existsSync(dataDir) && tellServer(config, () => noteAttempt(dataDir));
-  const series = new BackupSeries({ to, dataDir });
   const response = await requestSnapshot(config, readLogin(login));
+  using _hangUp = { [Symbol.dispose]: () => void response.destroy() };
+  const mark = String(response.headers[MARK_HEADER]);
+  const series = new BackupSeries({ to, mark: isDataMark(mark) ? mark : undefined });
   // Named after the end of its data, a rescue doesn't pass for a newer backup. It takes no part in the rotation.
   const strandedAt = Date.parse(String(response.headers[STRANDED_HEADER]));
   const isRescue = !Number.isNaN(strandedAt);
   const wallMs = isRescue ? strandedAt : Date.now();
   const bytes = Number(response.headers['content-length']);
   const download = { contents: response, bytes, wallMs, dataFolders: [dataDir, dataLogDir] };
-  const name = await saveInto(series, download).finally(() => response.destroy());
+  const name = await saveInto(series, download);
   if (isRescue) {
     const time = new Date(wallMs).toISOString();
     return console.error(
@@ -129,8 +132,9 @@ async function saveInto(series: BackupSeries, fresh: NewBackup): Promise<string>
 
 /** A server whose volume is full stops, and a backup is not worth that. */
 function requireRoom(to: string, { bytes, dataFolders }: NewBackup): void {
-  const volumeOf = (path: string) => statSync(path, { throwIfNoEntry: false })?.dev;
-  const isShared = dataFolders.some((each) => volumeOf(versionFolder(each)) === volumeOf(to));
+  // Another user may not look into the server's folder.
+  const volumeOf = (...paths: string[]) => paths.filter(existsSync).map((path) => statSync(path).dev)[0];
+  const isShared = dataFolders.some((each) => volumeOf(versionFolder(each), each) === volumeOf(to));
   const freeBytes = spaceOf(to)?.freeBytes ?? Number.POSITIVE_INFINITY;
   if (isShared && freeBytes < 3 * bytes)
     throw new Error(`its ${bytes} bytes would take room that the server needs. Enlarge the volume, or use another`);
