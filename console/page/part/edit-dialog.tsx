@@ -13,6 +13,9 @@ export type Intent = { readonly path: string } & (
   | { readonly kind: 'delete'; readonly czxid: string }
 );
 
+/** Why a value with hidden secrets can't be edited. */
+export const SHOW_SECRETS = 'Show the secrets first';
+
 const WORDS = {
   create: { title: 'New child of', verb: 'Create' },
   set: { title: 'Edit', verb: 'Save' },
@@ -40,7 +43,9 @@ export function EditDialog({
   /** What the draft replaces. It moves on once for each conflict, so that no later change is overwritten unseen. */
   const base = useRef({ value: intent.kind === 'set' ? intent.value : undefined, isOutdated: false });
   const { value: seen, isOutdated } = base.current;
-  if (seen === undefined || (isOutdated && present?.mzxid !== seen.mzxid))
+  // A merge with a masked version would store its masks.
+  const isHidden = present?.secrets === 'hidden';
+  if (!isHidden && (seen === undefined || (isOutdated && present?.mzxid !== seen.mzxid)))
     base.current = { value: present, isOutdated: false };
   const old = base.current.value;
   const backToDraft = (error: unknown): never => {
@@ -82,7 +87,7 @@ export function EditDialog({
         ) : (
           kind !== 'delete' && <DataFields base64={intent.kind === 'set' ? intent.value.base64 : ''} />
         )}
-        {hasConflict && old && (
+        {hasConflict && old && !isHidden && (
           <label>
             The other version
             <textarea readOnly rows={5} value={toDraft(fromBase64(old.base64)).text} />
@@ -92,9 +97,11 @@ export function EditDialog({
           {hasConflict && (
             <small class="grow">
               Your draft is kept.{' '}
-              {old
-                ? 'Merge what you need into it, and review it again.'
-                : 'The znode is gone. Review the draft to create it again.'}
+              {isHidden
+                ? `The other version has secrets. Copy the draft, and close this dialog. ${SHOW_SECRETS}, and edit again.`
+                : old
+                  ? 'Merge what you need into it, and review it again.'
+                  : 'The znode is gone. Review the draft to create it again.'}
             </small>
           )}
           <button type="submit" class="primary">

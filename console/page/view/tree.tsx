@@ -3,7 +3,7 @@ import type { Selected } from '../../src/api.ts';
 import { date, duration, number, size } from '../format.ts';
 import { Facts, Notice, PathLink, useAction, wordsIn } from '../part/controls.tsx';
 import { Data } from '../part/data.tsx';
-import { EditDialog, type Intent } from '../part/edit-dialog.tsx';
+import { EditDialog, type Intent, SHOW_SECRETS } from '../part/edit-dialog.tsx';
 import { ExportDialog } from '../part/export-dialog.tsx';
 import { RecipeCard } from '../part/recipe-card.tsx';
 import { TreeRows } from '../part/tree-rows.tsx';
@@ -123,7 +123,7 @@ function Znode({
                 <button
                   type="button"
                   disabled={!value || isHidden}
-                  title={isHidden ? 'Show the secrets first' : undefined}
+                  title={isHidden ? SHOW_SECRETS : undefined}
                   onClick={() => value && setDialog({ kind: 'set', path, value })}
                 >
                   Edit

@@ -161,6 +161,18 @@ describe.skipIf(hasNoBrowser)('an edit', () => {
     expect(await textAt(client, '/a')).toBe('mine');
   });
 
+  it('takes no other version whose secrets are hidden, so that no mask is stored', async () => {
+    const { client, page, dialog } = await open('tree?path=/a', leaf);
+    await draft(page, 'mine');
+    await client.setData('/a', 'password=hunter2');
+    await shows(page.locator('pre'), 'password=••••••');
+    await press(dialog, 'Save');
+    await shows(dialog, /Your draft is kept.*Show the secrets first/);
+    expect(await dialog.locator('textarea').count()).toBe(1);
+    const [answer] = await Promise.all([page.waitForResponse('**/api/plan'), press(dialog, 'Review')]);
+    expect([answer.status(), await dialog.locator('textarea').inputValue()]).toEqual([409, 'mine']);
+  });
+
   it('can create the znode again that somebody has deleted', async () => {
     const { client, page, dialog } = await open('tree?path=/a', leaf);
     await draft(page, 'mine');
