@@ -44,9 +44,9 @@ export function EditDialog({
   const base = useRef({ value: intent.kind === 'set' ? intent.value : undefined, isOutdated: false });
   const { value: seen, isOutdated } = base.current;
   // A merge with a masked version would store its masks.
-  const isHidden = present?.secrets === 'hidden';
-  if (!isHidden && (seen === undefined || (isOutdated && present?.mzxid !== seen.mzxid)))
-    base.current = { value: present, isOutdated: false };
+  const other = present?.secrets === 'hidden' ? undefined : present;
+  if (isOutdated && other !== undefined && other.mzxid !== seen?.mzxid)
+    base.current = { value: other, isOutdated: false };
   const old = base.current.value;
   const backToDraft = (error: unknown): never => {
     if (kind === 'set' && error instanceof CallError && error.status === CONFLICT_STATUS) {
@@ -87,23 +87,14 @@ export function EditDialog({
         ) : (
           kind !== 'delete' && <DataFields base64={intent.kind === 'set' ? intent.value.base64 : ''} />
         )}
-        {hasConflict && old && !isHidden && (
+        {hasConflict && old && other && (
           <label>
             The other version
             <textarea readOnly rows={5} value={toDraft(fromBase64(old.base64)).text} />
           </label>
         )}
         <div class="bar end">
-          {hasConflict && (
-            <small class="grow">
-              Your draft is kept.{' '}
-              {isHidden
-                ? `The other version has secrets. Copy the draft, and close this dialog. ${SHOW_SECRETS}, and edit again.`
-                : old
-                  ? 'Merge what you need into it, and review it again.'
-                  : 'The znode is gone. Review the draft to create it again.'}
-            </small>
-          )}
+          {hasConflict && <small class="grow">Your draft is kept. {nextStep(present)}</small>}
           <button type="submit" class="primary">
             Review
           </button>
@@ -124,6 +115,15 @@ export function EditDialog({
       {failure}
     </Dialog>
   );
+}
+
+/** After a conflict. A znode that is gone is not created again: it may have been ephemeral, or have had an ACL of its own. */
+function nextStep(present: Value | undefined): string {
+  if (present === undefined)
+    return 'The znode is gone. If you still need it, copy the draft, and use “New child” on its parent.';
+  if (present.secrets === 'hidden')
+    return `The other version has secrets. Copy the draft, and close this dialog. ${SHOW_SECRETS}, and edit again.`;
+  return 'Merge what you need into it, and review it again.';
 }
 
 const isJson = ({ base64 }: { base64: string }): boolean => indentJson(toText(fromBase64(base64))) !== undefined;
@@ -205,7 +205,7 @@ const ImportFields = ({ path }: { path: string }) => (
   </>
 );
 
-/** @param old the value that an edit replaces; undefined if the znode is gone */
+/** @param old the value that an edit replaces */
 async function toEdit(intent: Intent, form: FormData, old: Value | undefined): Promise<Edit> {
   const { path } = intent;
   const base64 = toBase64(bytesOf({ text: String(form.get('data') ?? ''), encoding: String(form.get('encoding')) }));
@@ -213,7 +213,7 @@ async function toEdit(intent: Intent, form: FormData, old: Value | undefined): P
     case 'create':
       return { kind: 'create', path: `${path === '/' ? '' : path}/${wordsIn(form, 'name')}`, base64 };
     case 'set':
-      return old ? { kind: 'set', path, base64, mzxid: old.mzxid } : { kind: 'create', path, base64 };
+      return { kind: 'set', path, base64, mzxid: (old ?? intent.value).mzxid };
     case 'delete':
       return intent;
     case 'import':

@@ -5,6 +5,7 @@ import type { Page } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { InterProcessMutex, JobQueue } from 'zookeeper-recipes-ts';
+import { CONFLICT_STATUS } from '../../../console/src/api.ts';
 import { card, hasNoBrowser, openPage, press, shows, visit } from '../../support/console/browser.fixture.ts';
 import { createMany, kept, startAll } from '../../support/console/console.fixture.ts';
 
@@ -170,19 +171,19 @@ describe.skipIf(hasNoBrowser)('an edit', () => {
     await shows(dialog, /Your draft is kept.*Show the secrets first/);
     expect(await dialog.locator('textarea').count()).toBe(1);
     const [answer] = await Promise.all([page.waitForResponse('**/api/plan'), press(dialog, 'Review')]);
-    expect([answer.status(), await dialog.locator('textarea').inputValue()]).toEqual([409, 'mine']);
+    expect([answer.status(), await dialog.locator('textarea').inputValue()]).toEqual([CONFLICT_STATUS, 'mine']);
   });
 
-  it('can create the znode again that somebody has deleted', async () => {
+  it('keeps its draft, and does not create the znode again that somebody has deleted', async () => {
     const { client, page, dialog } = await open('tree?path=/a', leaf);
     await draft(page, 'mine');
     await client.delete('/a');
     await press(dialog, 'Save');
     await shows(dialog, 'The znode is gone');
-    await press(dialog, 'Review');
-    await shows(dialog, 'This creates /a');
-    await finish(page, 'Save');
-    expect(await textAt(client, '/a')).toBe('mine');
+    const [answer] = await Promise.all([page.waitForResponse('**/api/plan'), press(dialog, 'Review')]);
+    expect([answer.status(), await dialog.locator('textarea').inputValue()]).toEqual([CONFLICT_STATUS, 'mine']);
+    await shows(dialog, /Your draft is kept.*New child/);
+    expect(await client.checkExists('/a')).toBeUndefined();
   });
 
   it.each([
