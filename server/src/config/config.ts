@@ -255,7 +255,10 @@ export interface AdminServerConfig {
   readonly idleTimeoutMs: Millis;
   /** Whether a standalone server starts without its AdminServer if the port is taken. Default: false. */
   readonly isOptional?: boolean;
-  /** Whether other machines and web pages get only probes and counts. Default: false; in a zoo.cfg, true without `admin.serverAddress`. */
+  /**
+   * Whether other machines, proxies and foreign web pages get only probes and counts. On a loopback `host`, such pages never
+   * get more. Default: false; in a zoo.cfg, true without `admin.serverAddress`.
+   */
   readonly keepsDetailsLocal?: boolean;
   /** Makes the port HTTPS (`admin.forceHttps`). Default: plain HTTP. */
   readonly tls?: ServerTlsOptions | undefined;

@@ -131,6 +131,16 @@ describe('the AdminServer', () => {
     expect(mayRun('dump', from('::ffff:192.0.2.1'), admin)).toBe(true);
   });
 
+  it.each(['127.0.0.1', 'localhost'])('on admin.serverAddress=%s serves a proxy, but no foreign page', (host) => {
+    const admin = configOf(`admin.serverAddress=${host}`).config.admin ?? expect.unreachable();
+    const socket = Object({ remoteAddress: '127.0.0.1', localAddress: '127.0.0.1' });
+    const mayDump = (headers: object) => mayRun('dump', Object.assign(new IncomingMessage(socket), { headers }), admin);
+    const proxy = { 'x-forwarded-for': '192.0.2.2' };
+    expect(STRANGERS.filter(mayDump)).toEqual([proxy]);
+    // After DNS rebinding, a page can send a proxy's header itself.
+    expect(mayDump({ ...proxy, host: 'page.example:8080' })).toBe(false);
+  });
+
   it('gives everybody all, and warns at the start, if admin.serverAddress opens it', async () => {
     await using server = await start(configOf('admin.serverAddress=0.0.0.0').config);
     for (const headers of STRANGERS) expect(await answered(server, headers)).toContain('dump');

@@ -17,10 +17,13 @@ export const ONLY_LOCAL =
 export function mayRun(command: string, request: IncomingMessage, config: AdminServerConfig): boolean {
   const { keepsDetailsLocal, tls, portUnification } = config;
   const hasLogin = tls !== undefined && !portUnification && (tls.clientAuth ?? 'need') === 'need';
-  return !keepsDetailsLocal || hasLogin || PROBES_AND_COUNTS.has(command) || isLocal(request);
+  if (hasLogin || PROBES_AND_COUNTS.has(command)) return true;
+  if (keepsDetailsLocal) return isLocal(request) && !PROXY_HEADERS.some((header) => header in request.headers);
+  // An operator who has chosen a loopback address may put a proxy before it. Its headers excuse nothing: a page can send them.
+  return !isLoopback(bare(config.host)) || isLocal(request);
 }
 
-/** Whether a user of this machine has sent the request, and no proxy or foreign page. */
+/** Whether the request comes from this machine, and from no foreign page. */
 function isLocal({ socket, headers }: IncomingMessage): boolean {
   const { host = 'localhost', origin } = headers;
   const [remote, local] = [bare(socket.remoteAddress ?? ''), bare(socket.localAddress ?? 'unknown')];
@@ -29,7 +32,6 @@ function isLocal({ socket, headers }: IncomingMessage): boolean {
   return (
     (isLoopback(remote) || remote === local) &&
     (isLoopback(name) || name === local || name === bare(hostname())) &&
-    !PROXY_HEADERS.some((header) => header in headers) &&
     (origin === undefined || URL.parse(origin)?.host === host) &&
     /^(same-origin|none)$/.test(String(headers['sec-fetch-site'] ?? 'none'))
   );
