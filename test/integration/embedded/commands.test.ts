@@ -1,7 +1,7 @@
 /** The commands and the consoles with a `file:` string, and the manual's move to an ensemble. */
 // @module-tag long
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { Caller } from '../../support/console/console.fixture.ts';
@@ -33,6 +33,21 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       const caller = new Caller(/http\S+/.exec(web.stdout + web.stderr)?.[0] ?? '');
       await expect.poll(() => caller.read('/')).toContain('it does not exist');
       expect(existsSync(data)).toBe(false);
+      expect(await command('zkcli', '-server', 'file:./data', 'create', '/a', 'b').exited).toBe(0);
+      await expect.poll(() => caller.read('/a')).toBe('b');
+    });
+
+    it('is not begun among other files by a command that adds no znode, but in an empty folder', async (test) => {
+      const { command, data } = newPlace(test);
+      mkdirSync(join(data, 'empty'), { recursive: true });
+      const zkcli = command('zkcli', '-server', 'file:./data', 'ls', '/');
+      expect([await zkcli.exited, zkcli.stderr]).toEqual([1, expect.stringContaining('no version-2')]);
+      const web = command('zkconsole', 'file:./data', '--port', '0');
+      await web.prints(/token=\w+/);
+      const caller = new Caller(/http\S+/.exec(web.stdout + web.stderr)?.[0] ?? '');
+      await expect.poll(() => caller.read('/')).toContain('no version-2');
+      expect(readdirSync(data)).toEqual(['empty']);
+      expect(await command('zkcli', '-server', 'file:./data/empty', 'ls', '/').exited).toBe(0);
       expect(await command('zkcli', '-server', 'file:./data', 'create', '/a', 'b').exited).toBe(0);
       await expect.poll(() => caller.read('/a')).toBe('b');
     });
