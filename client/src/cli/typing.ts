@@ -18,7 +18,7 @@ import type { Shell } from './shell.ts';
 export async function runLines(shell: Shell, input: Readable, signal: AbortSignal): Promise<void> {
   try {
     for await (const line of pipedLines(input, signal)) {
-      await shell.execute(line);
+      if (!line.trimStart().startsWith('#')) await shell.execute(line);
       if (shell.isOver || signal.aborted) return;
     }
   } catch (error) {

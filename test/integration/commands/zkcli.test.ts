@@ -239,6 +239,11 @@ describe('lines from a pipe', () => {
     },
   );
 
+  it('are skipped if they are comments', async () => {
+    const ended = await pipe('# seed', '  #ls /', 'ls /zookeeper');
+    expect(ended).toEqual({ code: 0, out: ['[config, quota]'], err: [] });
+  });
+
   it('are greeted, and done in one session, which is closed behind them', async () => {
     const { said, ended, child } = start('-server', server.connectString);
     child.stdin.end('create -e /e x\ngetEphemerals\nget /none\n');
