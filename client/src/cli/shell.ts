@@ -60,6 +60,8 @@ export class Shell implements ShellAccess, AsyncDisposable {
   #session: ZooKeeper | undefined;
   /** Those of the present session. */
   #identities: readonly Identity[] = [];
+  /** The arguments of each `addauth` that waits for a missing folder. */
+  #postponedAuth: (readonly string[])[] = [];
   #exitCode: ExitCode = ExitCode.OK;
   readonly #end = new AbortController();
 
@@ -183,6 +185,7 @@ export class Shell implements ShellAccess, AsyncDisposable {
     if (this.isOver) throw notConnected();
     this.#connectString = connectString;
     this.#identities = [];
+    this.#postponedAuth = [];
     this.#begin();
     if (this.#options.waitsForConnection) await this.#untilConnected();
   }
@@ -220,7 +223,14 @@ export class Shell implements ShellAccess, AsyncDisposable {
     const typed = argumentsOf(name, command, rest);
     if (command.kind === 'shell') return command.run(typed, this);
     allowFolderFor(name, this.#connectString);
-    refuseMissingFolder(missingFolderOf(this.#connectString));
+    const missing = missingFolderOf(this.#connectString);
+    // Only the next command shows whether the folder may be created.
+    if (missing !== undefined && name === 'addauth') {
+      this.#postponedAuth.push(rest);
+      return { json: { scheme: typed.words[0] } };
+    }
+    refuseMissingFolder(missing);
+    for (const words of this.#postponedAuth.splice(0)) await this.#perform(['addauth', ...words]);
     const zookeeper = this.#zookeeper;
     if (zookeeper.state === 'CLOSED' || zookeeper.state === 'AUTH_FAILED') throw notConnected();
     const { readInput } = this.#machine;

@@ -64,6 +64,15 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       });
     });
 
+    it('is not created by addauth, whose identity counts for the line that does create it', (test) => {
+      const { cwd, data } = newPlace(test);
+      const words = [join(cwd, '../node_modules/curator-ts/dist/zkcli.js'), '-server', 'file:./data', '--raw'];
+      const script = (lines: string) =>
+        spawnSync(process.execPath, words, { cwd, input: `addauth digest a:b\n${lines}`, encoding: 'utf8' });
+      expect([script('ls /\n').status, existsSync(data)]).toEqual([1, false]);
+      expect(script('create /a hello auth::cdrwa\nget /a\n')).toMatchObject({ status: 0, stdout: 'hello\n' });
+    });
+
     it('keeps the lock of a killed zkcli until its timeout, because its command may still run', async (test) => {
       const { command, startUntil } = newPlace(test);
       const work = [process.execPath, '-e', "console.log('works'); setTimeout(() => {}, 600_000)"];
