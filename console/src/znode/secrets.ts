@@ -42,8 +42,8 @@ function maskJson(json: string): string {
   );
 }
 
-/** A syntax error names a piece of its input. An “invalid token” may be a real one. */
-const PARSERS_TOKEN = /(expected|unrecogni[sz]ed|illegal) tokens?$/i;
+/** A syntax error names a piece of its input. An “invalid token” or an “expected token” may be a real one. */
+const PARSERS_TOKEN = /unexpected tokens?$/i;
 
 /** For properties, YAML, XML and query strings: masks the rest of the line, and the lines that continue it. */
 function maskLines(text: string): string {

@@ -295,4 +295,9 @@ describe.skipIf(hasNoBrowser)('the page', () => {
     const { main } = await open(JOBS, (each) => fail(each, 1, 'unexpected token: <html> for invalid token: hunter2'));
     await shows(main, 'unexpected token: <html> for invalid token: ••••••');
   });
+
+  it.each(['expected', 'illegal', 'unrecognized'])('hides an %s token', async (word) => {
+    const { main } = await open(JOBS, (each) => fail(each, 1, `auth failed, ${word} token: hunter2`));
+    await shows(main, `${word} token: ••••••`);
+  });
 });
