@@ -1,7 +1,7 @@
 /** The `zkconsole` command. A failure prints one line; the exit code is 2 for a wrong invocation, and otherwise 1. */
 import { spawn } from 'node:child_process';
 import { parseArgs } from 'node:util';
-import { readClientConfiguration, VERSION } from 'zookeeper-client-ts/tools';
+import { keepPrivate, readClientConfiguration, VERSION } from 'zookeeper-client-ts/tools';
 import { messageOf } from '../wording.ts';
 import { readPassword, readPemFile, SettingError } from './settings.ts';
 import { type ConsoleOptions, type RunningConsole, startConsole } from './start-console.ts';
@@ -64,6 +64,8 @@ export async function main(words: readonly string[]): Promise<number> {
     const options = await toOptions(parsed);
     const running = await start(options);
     const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
+    // The output may be a file, and gets the token.
+    if (running.url.includes('?token=')) keepPrivate(process.stdout.fd);
     console.log(`The console is at ${running.url} (${options.allowsWrites ? 'writes are allowed' : 'read-only'})`);
     if (options.allowsHttp) console.error('zkconsole: plain HTTP is allowed: whoever can read the traffic can get in');
     if (process.stdout.isTTY && !staysClosed) openBrowser(running.newLaunchUrl());

@@ -1,12 +1,11 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { patiently } from 'zookeeper-protocol-ts/folder/internal';
+import { DATA_FILE_MODE, DATA_FOLDER_MODE, patiently } from 'zookeeper-protocol-ts/folder/internal';
 import { codeOf, toError } from 'zookeeper-protocol-ts/internal';
 import type { BackgroundDisk, Disk, DiskFile, Done, Space } from '../ports.ts';
 import { StorageError } from '../storage/storage-error.ts';
 import { BackgroundFolder, toSpace } from './background-folder.ts';
-import { DATA_FILE_MODE, DATA_FOLDER_MODE } from './file-modes.ts';
 import { WatchedPath } from './health/watched-path.ts';
 import { isRegularFile } from './lock/pid-file.ts';
 import { countBuffered } from './spent-buffers.ts';

@@ -1,6 +1,7 @@
 /** A proxy or tunnel makes any caller look local. So no call of the console works without the token or a login. */
-import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -124,4 +125,19 @@ it('zkserver start prints the address, and the run log keeps it', { tags: ['long
   } finally {
     await zkserver('stop');
   }
+});
+
+it('zkconsole closes a file that gets its token to other users', { tags: ['long'] }, async ({ skip }) => {
+  skip(process.platform === 'win32', 'Windows has no file modes');
+  const path = join(await newFolder(), 'console.log');
+  await using log = await open(path, 'w');
+  await log.chmod(0o644);
+  const script = fileURLToPath(new URL('../../../dist/zkconsole.js', import.meta.url));
+  const { server } = await startAll();
+  const words = [script, '--port', '0', server.connectString];
+  const child = spawn(process.execPath, words, { stdio: ['ignore', log.fd, 'ignore'] });
+  const exited = once(child, 'exit');
+  onTestFinished(async () => void (child.kill() && (await exited)));
+  await expect.poll(() => readFile(path, 'utf8')).toContain('token=');
+  expect((await log.stat()).mode & 0o777).toBe(0o600);
 });

@@ -1,8 +1,8 @@
 import { closeSync, ftruncateSync, openSync, rmSync, writeSync } from 'node:fs';
 import { counterOf, epochOf, JuteReader, JuteWriter, txn, type Zxid } from 'zookeeper-protocol-ts';
+import { DATA_FILE_MODE, keepPrivate } from 'zookeeper-protocol-ts/folder/internal';
 import { codeOf } from 'zookeeper-protocol-ts/internal';
 import { LOG_HEADER_BYTES, paddedSize, writeLogEntry, writeLogHeader } from '../../storage/txn-log-format.ts';
-import { DATA_FILE_MODE, keepPrivate } from '../file-modes.ts';
 import { readDamagedLog } from './damaged-log.ts';
 import { openInput } from './tool-input.ts';
 import { ToolError, ToolExit, type ToolOutput } from './tool-output.ts';

@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DATA_FILE_MODE, DATA_FOLDER_MODE } from 'zookeeper-protocol-ts/folder/internal';
 import { serverIdOf } from '../../config/ensemble-lines.ts';
 import { idAt } from '../../config/own-id.ts';
 import { LOG_NOTE_NAME } from '../../storage/log-note.ts';
 import { INITIALIZE_MARKER, versionFolder } from '../data-folders.ts';
-import { DATA_FILE_MODE, DATA_FOLDER_MODE } from '../file-modes.ts';
 import { parseTool } from '../file-tools/tool-arguments.ts';
 import { ToolError } from '../file-tools/tool-output.ts';
 import { type FolderLock, lockFolder } from '../lock/folder-lock.ts';

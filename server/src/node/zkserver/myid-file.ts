@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { DATA_FILE_MODE } from 'zookeeper-protocol-ts/folder/internal';
 import { decodeText, isMisread, NOT_UTF8, toError } from 'zookeeper-protocol-ts/internal';
 import { ConfigError } from '../../config/config.ts';
 import type { IdSources } from '../../config/own-id.ts';
-import { DATA_FILE_MODE } from '../file-modes.ts';
 
 export const myidFileIn = (dataDir: string): string => join(dataDir, 'myid');
 

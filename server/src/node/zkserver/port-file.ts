@@ -1,9 +1,9 @@
 /** Tells `status` where a server listens if its settings don't: it took a free port, or a flag named one. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DATA_FILE_MODE } from 'zookeeper-protocol-ts/folder/internal';
 import { toError } from 'zookeeper-protocol-ts/internal';
 import type { ServerConfig } from '../../config/config.ts';
-import { DATA_FILE_MODE } from '../file-modes.ts';
 import type { ZooKeeperServer } from '../zookeeper-server.ts';
 import type { RunningServer } from './running-server.ts';
 import type { ConfigSource } from './zoo-cfg-file.ts';
