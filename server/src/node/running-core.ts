@@ -79,6 +79,7 @@ export class RunningCore {
       const epoch = recoveryEpoch(known, { ...disks, runLog, wallTime: view.wallTime });
       // The backup may come from another ensemble. The latest list of this one may be only in the log, which is discarded.
       const members = view.ensemble?.proposed ?? view.ensemble?.ensemble;
+      folders.renewMark();
       await promisify(installBackup)(backup, { ...this.#options, ...disks, epoch, members, former: 'replace' });
     } finally {
       // Keep the ports that the system has chosen.

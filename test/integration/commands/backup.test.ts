@@ -59,6 +59,24 @@ it('backup rotates although its dataDir leads elsewhere, as a relative one does 
   expect(list()).toEqual([second]);
 });
 
+it.each(['recover --from', 'a restore over HTTP'])('backups from before %s stay', async (way) => {
+  const { server, backup, first, list } = await prepare();
+  if (way === 'recover --from') {
+    await server.stop();
+    expect(await zkserver('recover', '--from', first, server.zooCfg)).toMatch(/^0 /);
+    await server.start();
+  } else {
+    await withSetting('admin.restore.enabled=true')({ server });
+    const headers = { authorization: 'digest super:test', connection: 'close' };
+    const request = { method: 'POST', headers, body: new Uint8Array(fs.readFileSync(first)) };
+    expect((await fetch(`${server.adminUrl}/commands/restore`, request)).status).toBe(200);
+  }
+  await backup();
+  await server.start();
+  const [, last] = /^0 saved (.*): /.exec(await backup());
+  expect(list()).toEqual([first, last]);
+});
+
 async function gaugeOf({ running }: ConfiguredServer) {
   const page = await (await fetch(`http://127.0.0.1:${running.prometheusAddress?.port}/metrics`)).text();
   return page.match(/(?<=^last_backup_timestamp_seconds ).*/gm)?.map(Number);
