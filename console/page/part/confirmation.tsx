@@ -29,6 +29,8 @@ export function useWriting(ensemble: number) {
       const truth = mayHaveWritten.current ? 'Your earlier attempt may have been written.' : NOTHING_WRITTEN;
       throw new CallError(status, messageOf(error).replace(NOTHING_WRITTEN, truth));
     });
+  // The write's own answer tells how far it got. Until then the button stays, for another try.
+  const stop = (): void => void call('stop-write', { ensemble }).catch(() => undefined);
   return {
     proposal,
     isWriting,
@@ -40,13 +42,17 @@ export function useWriting(ensemble: number) {
     /** Resolves to false if the user must confirm again. */
     async write({ edit, scope, id, isRepeated }: Proposal): Promise<boolean> {
       setIsWriting(true);
+      // The browser's Back takes the dialog away, and with it the button that stops the write.
+      addEventListener('popstate', stop);
       const body = { edit, scope, id, isRepeated };
-      const question = await send<Question | null>('write', body).finally(() => setIsWriting(false));
+      const question = await send<Question | null>('write', body).finally(() => {
+        removeEventListener('popstate', stop);
+        setIsWriting(false);
+      });
       if (question !== null) setProposal({ ...question, edit, id: randomId(), isRepeated: true });
       return question === null;
     },
-    // The write's own answer tells how far it got. Until then the button stays, for another try.
-    stop: () => void call('stop-write', { ensemble }).catch(() => undefined),
+    stop,
   };
 }
 

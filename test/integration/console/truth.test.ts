@@ -122,6 +122,21 @@ describe.skipIf(hasNoBrowser)('a running delete', () => {
     expect(await client.getChildren('/a')).toHaveLength(3000 - done);
     await finish(page, 'Cancel');
   });
+
+  it("ends at the browser's Back", async () => {
+    const { client, server, page, dialog } = await open('recipes', async (each) => {
+      await leaf(each);
+      await createMany(each, 3000, (index) => `/a/${index}`);
+    });
+    await visit(page, 'tree?path=/a');
+    await press(page, 'Delete');
+    const slow = server.every('delete').delayAnswer(500);
+    await press(dialog, 'Delete');
+    await expect.poll(() => slow.count).toBeGreaterThan(0);
+    const [answer] = await Promise.all([page.waitForResponse('**/api/write'), page.goBack()]);
+    expect(await answer.text()).toMatch(/Stopped after \d+ of 3001 znodes/);
+    expect(await client.checkExists('/a')).toBeDefined();
+  });
 });
 
 describe.skipIf(hasNoBrowser)('after the server has hung', () => {
