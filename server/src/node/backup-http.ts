@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { type Id, toHex } from 'zookeeper-protocol-ts';
+import { DATA_FILE_MODE } from 'zookeeper-protocol-ts/folder/internal';
 import { toError } from 'zookeeper-protocol-ts/internal';
 import type { AuditLog } from '../admin/audit-log.ts';
 import { authorize, CommandRefusal, identify } from '../admin/backup-access.ts';
@@ -16,7 +17,6 @@ import type { Millis, RunLog } from '../ports.ts';
 import { snapshotSlices } from '../storage/snapshot-writer.ts';
 import { liftDeadline } from './admin-http.ts';
 import { versionFolder } from './data-folders.ts';
-import { DATA_FILE_MODE } from './file-modes.ts';
 import { nodeGzip } from './gzip.ts';
 import { OpenedFile } from './readable-file.ts';
 import type { RunningCore } from './running-core.ts';
@@ -34,6 +34,9 @@ export interface BackupHttpOptions {
 
 /** When a server whose files are gone stopped serving. Its backup has no later write. */
 export const STRANDED_HEADER = 'stranded_since';
+
+/** Which data a backup is of. Only backups with the same mark replace each other. */
+export const MARK_HEADER = 'data_mark';
 
 /** The intervals are those that Apache ZooKeeper 3.9.5 enforces by default. */
 const RULES = {
@@ -124,6 +127,7 @@ export class BackupHttp {
     const isStreamed = (query.get('streaming') ?? 'true').toLowerCase() === 'true';
     const view = core.server.view();
     if (view.stranded !== undefined && !isStreamed) throw new CommandRefusal(503, view.stranded.reason);
+    if (core.dataMark !== undefined) response.setHeader(MARK_HEADER, core.dataMark);
     if (view.stranded !== undefined) {
       const { sinceWallMs } = view.stranded;
       return this.#limited('snapshot', () => this.#rescue(view, sinceWallMs, response, onDone));

@@ -52,6 +52,31 @@ it('backup removes only its own old files, and keeps the new one if the clock ha
   expect(fs.readdirSync(folder).filter((name) => name.startsWith('.backup-'))).toHaveLength(1);
 });
 
+it('backup rotates although its dataDir leads elsewhere, as a relative one does from another folder', async () => {
+  const { server, backup, list } = await prepare();
+  fs.writeFileSync(server.zooCfg, fs.readFileSync(server.zooCfg, 'utf8').replace(/^dataDir=.*/m, '$&-elsewhere'));
+  const [, second] = /^0 saved (.*): /.exec(await backup());
+  expect(list()).toEqual([second]);
+});
+
+it.each(['recover --from', 'a restore over HTTP'])('backups from before %s stay', async (way) => {
+  const { server, backup, first, list } = await prepare();
+  if (way === 'recover --from') {
+    await server.stop();
+    expect(await zkserver('recover', '--from', first, server.zooCfg)).toMatch(/^0 /);
+    await server.start();
+  } else {
+    await withSetting('admin.restore.enabled=true')({ server });
+    const headers = { authorization: 'digest super:test', connection: 'close' };
+    const request = { method: 'POST', headers, body: new Uint8Array(fs.readFileSync(first)) };
+    expect((await fetch(`${server.adminUrl}/commands/restore`, request)).status).toBe(200);
+  }
+  await backup();
+  await server.start();
+  const [, last] = /^0 saved (.*): /.exec(await backup());
+  expect(list()).toEqual([first, last]);
+});
+
 async function gaugeOf({ running }: ConfiguredServer) {
   const page = await (await fetch(`http://127.0.0.1:${running.prometheusAddress?.port}/metrics`)).text();
   return page.match(/(?<=^last_backup_timestamp_seconds ).*/gm)?.map(Number);
@@ -133,6 +158,13 @@ it.each([
   await harm(scene);
   expect(await scene.backup()).toMatch(new RegExp(`^1 .*${message}`));
   expect([scene.list(), note()]).toEqual([[scene.first], noted]);
+});
+
+it.each([{}, { data_mark: '../mark' }])('backup removes nothing, and warns, if the server sends %j', async (mark) => {
+  const scene = await prepare();
+  await answering((response, bytes) => response.writeHead(200, { last_zxid: '0x1', ...mark }).end(bytes))(scene);
+  expect(await scene.backup()).toMatch(/^0 saved .*\nwarning: no backup is removed/);
+  expect(scene.list()).toHaveLength(2);
 });
 
 it('backup refuses to keep none', async () => {

@@ -5,6 +5,7 @@ import type { Page } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type CuratorFramework, connect } from 'zookeeper-client-ts';
 import { InterProcessMutex, JobQueue } from 'zookeeper-recipes-ts';
+import { CONFLICT_STATUS } from '../../../console/src/api.ts';
 import { card, hasNoBrowser, openPage, press, shows, visit } from '../../support/console/browser.fixture.ts';
 import { createMany, kept, startAll } from '../../support/console/console.fixture.ts';
 
@@ -121,6 +122,21 @@ describe.skipIf(hasNoBrowser)('a running delete', () => {
     expect(await client.getChildren('/a')).toHaveLength(3000 - done);
     await finish(page, 'Cancel');
   });
+
+  it("ends at the browser's Back", async () => {
+    const { client, server, page, dialog } = await open('recipes', async (each) => {
+      await leaf(each);
+      await createMany(each, 3000, (index) => `/a/${index}`);
+    });
+    await visit(page, 'tree?path=/a');
+    await press(page, 'Delete');
+    const slow = server.every('delete').delayAnswer(500);
+    await press(dialog, 'Delete');
+    await expect.poll(() => slow.count).toBeGreaterThan(0);
+    const [answer] = await Promise.all([page.waitForResponse('**/api/write'), page.goBack()]);
+    expect(await answer.text()).toMatch(/Stopped after \d+ of 3001 znodes/);
+    expect(await client.checkExists('/a')).toBeDefined();
+  });
 });
 
 describe.skipIf(hasNoBrowser)('after the server has hung', () => {
@@ -161,16 +177,28 @@ describe.skipIf(hasNoBrowser)('an edit', () => {
     expect(await textAt(client, '/a')).toBe('mine');
   });
 
-  it('can create the znode again that somebody has deleted', async () => {
+  it('takes no other version whose secrets are hidden, so that no mask is stored', async () => {
+    const { client, page, dialog } = await open('tree?path=/a', leaf);
+    await draft(page, 'mine');
+    await client.setData('/a', 'password=hunter2');
+    await shows(page.locator('pre'), 'password=••••••');
+    await press(dialog, 'Save');
+    await shows(dialog, /Your draft is kept.*Show the secrets first/);
+    expect(await dialog.locator('textarea').count()).toBe(1);
+    const [answer] = await Promise.all([page.waitForResponse('**/api/plan'), press(dialog, 'Review')]);
+    expect([answer.status(), await dialog.locator('textarea').inputValue()]).toEqual([CONFLICT_STATUS, 'mine']);
+  });
+
+  it('keeps its draft, and does not create the znode again that somebody has deleted', async () => {
     const { client, page, dialog } = await open('tree?path=/a', leaf);
     await draft(page, 'mine');
     await client.delete('/a');
     await press(dialog, 'Save');
     await shows(dialog, 'The znode is gone');
-    await press(dialog, 'Review');
-    await shows(dialog, 'This creates /a');
-    await finish(page, 'Save');
-    expect(await textAt(client, '/a')).toBe('mine');
+    const [answer] = await Promise.all([page.waitForResponse('**/api/plan'), press(dialog, 'Review')]);
+    expect([answer.status(), await dialog.locator('textarea').inputValue()]).toEqual([CONFLICT_STATUS, 'mine']);
+    await shows(dialog, /Your draft is kept.*New child/);
+    expect(await client.checkExists('/a')).toBeUndefined();
   });
 
   it.each([
@@ -281,5 +309,10 @@ describe.skipIf(hasNoBrowser)('the page', () => {
   it("shows a parser's unexpected token, and still hides a real one", async () => {
     const { main } = await open(JOBS, (each) => fail(each, 1, 'unexpected token: <html> for invalid token: hunter2'));
     await shows(main, 'unexpected token: <html> for invalid token: ••••••');
+  });
+
+  it.each(['expected', 'illegal', 'unrecognized'])('hides an %s token', async (word) => {
+    const { main } = await open(JOBS, (each) => fail(each, 1, `auth failed, ${word} token: hunter2`));
+    await shows(main, `${word} token: ••••••`);
   });
 });

@@ -1,7 +1,7 @@
 /** The commands and the consoles with a `file:` string, and the manual's move to an ensemble. */
 // @module-tag long
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { Caller } from '../../support/console/console.fixture.ts';
@@ -37,6 +37,21 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
       await expect.poll(() => caller.read('/a')).toBe('b');
     });
 
+    it('is not begun among other files by a command that adds no znode, but in an empty folder', async (test) => {
+      const { command, data } = newPlace(test);
+      mkdirSync(join(data, 'empty'), { recursive: true });
+      const zkcli = command('zkcli', '-server', 'file:./data', 'ls', '/');
+      expect([await zkcli.exited, zkcli.stderr]).toEqual([1, expect.stringContaining('no version-2')]);
+      const web = command('zkconsole', 'file:./data', '--port', '0');
+      await web.prints(/token=\w+/);
+      const caller = new Caller(/http\S+/.exec(web.stdout + web.stderr)?.[0] ?? '');
+      await expect.poll(() => caller.read('/')).toContain('no version-2');
+      expect(readdirSync(data)).toEqual(['empty']);
+      expect(await command('zkcli', '-server', 'file:./data/empty', 'ls', '/').exited).toBe(0);
+      expect(await command('zkcli', '-server', 'file:./data', 'create', '/a', 'b').exited).toBe(0);
+      await expect.poll(() => caller.read('/a')).toBe('b');
+    });
+
     it('is created by the first line of a script that adds a znode', (test) => {
       const { cwd, data } = newPlace(test);
       const words = [join(cwd, '../node_modules/curator-ts/dist/zkcli.js'), '-server', 'file:./data', '--raw'];
@@ -47,6 +62,15 @@ describe.skipIf(isSkipped('folders', ['tar'], process.platform === 'win32' ? 'th
         stdout: 'hello\n',
         stderr: 'Created /a\n',
       });
+    });
+
+    it('is not created by addauth, whose identity counts for the line that does create it', (test) => {
+      const { cwd, data } = newPlace(test);
+      const words = [join(cwd, '../node_modules/curator-ts/dist/zkcli.js'), '-server', 'file:./data', '--raw'];
+      const script = (lines: string) =>
+        spawnSync(process.execPath, words, { cwd, input: `addauth digest a:b\n${lines}`, encoding: 'utf8' });
+      expect([script('ls /\n').status, existsSync(data)]).toEqual([1, false]);
+      expect(script('create /a hello auth::cdrwa\nget /a\n')).toMatchObject({ status: 0, stdout: 'hello\n' });
     });
 
     it('keeps the lock of a killed zkcli until its timeout, because its command may still run', async (test) => {
