@@ -187,6 +187,13 @@ export const deviations: readonly Deviation[] = [
     reason: 'the original answers every ping under the xid -2, which is the only one that clients use',
   },
   {
+    scenario: /^a quota of count=5,.*countHardLimit=5$/,
+    theirs:
+      /^A multi .*\/m2"\}\]$|^A (create \{path "~\/q\/e"|setData \{path "~\/q",).* → QUOTA_EXCEEDED|"count=(6,bytes=22|3,bytes=12|4,bytes=16)"/,
+    ours: /^A multi .*err -125\}\]$|^A (create \{path "~\/q\/e"|setData \{path "~\/q",).* → OK|"count=(5,bytes=18|2,bytes=14|3,bytes=18)"/,
+    reason: 'the creates of a multi count together, so they never exceed a hard quota; later writes then have room',
+  },
+  {
     scenario: /^SASL without a token$/,
     theirs: /unanswered|closed by the server/,
     ours: /→ OK|closed by the server/,

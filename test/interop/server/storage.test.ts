@@ -174,6 +174,8 @@ const startOurs = (
     tickTimeMs: 500,
     preallocateBytes: 64 * 1024,
     snapCount: SNAP_COUNT,
+    // Its folder is copied while it runs.
+    purgeIntervalMs: 0,
     extendedTypesEnabled: true,
     ...options,
   });
