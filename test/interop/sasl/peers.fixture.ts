@@ -1,7 +1,7 @@
 /** Servers and clients that share one JAAS file. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import { java } from '../../support/apache/ensemble-runners.fixture.ts';
 import { type EnsembleOfProcesses, ours, type Runner } from '../../support/ensemble/ensemble-processes.fixture.ts';
 
@@ -23,8 +23,10 @@ export async function leadInTurn(ensemble: EnsembleOfProcesses): Promise<void> {
   await Promise.all([ensemble.restart(first), ensemble.restart(apache)]);
   await ensemble.untilServing([first, apache]);
   expect(await ensemble.leader()).toBe(apache);
-  await apache.kill();
   await ensemble.restart(last);
+  await ensemble.untilServing([last]);
+  await apache.kill();
+  await vi.waitUntil(async () => [await first.mode(), await last.mode()].includes('leader'), 60_000);
   await ensemble.untilServing([first, last]);
   await ensemble.startAll();
 }
