@@ -145,7 +145,8 @@ export class MemoryGuard {
   /** Whether the session has room for these unused containers beside its earlier ones. */
   #mayLeave(session: SessionId, containers: readonly Effect[]): boolean {
     const { changes, limitBytes } = this.#options;
-    const unused = this.#unused.getOrInsertComputed(session, () => new UnusedContainers(changes));
+    const unused = this.#unused.get(session) ?? new UnusedContainers(changes);
+    this.#unused.set(session, unused);
     for (const _ of containers) unused.review();
     return unused.bytes + sum(containers) <= limitBytes * UNUSED_SHARE;
   }
