@@ -12,7 +12,8 @@ const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-fo
 
 export const ONLY_LOCAL =
   'Other machines, proxies and web pages get only probes and counts. ' +
-  "Ask localhost on the server's machine, or set admin.serverAddress=0.0.0.0 to open all commands to anybody";
+  "Ask localhost on the server's machine. A proxy with a login needs admin.serverAddress=127.0.0.1, and must send " +
+  '"Host: localhost". admin.serverAddress=0.0.0.0 opens all commands to anybody';
 
 export function mayRun(command: string, request: IncomingMessage, config: AdminServerConfig): boolean {
   const { keepsDetailsLocal, tls, portUnification } = config;
