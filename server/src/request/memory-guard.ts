@@ -33,7 +33,7 @@ const Reserve = {
 /** The part of the limit that all reserves take together. */
 const RESERVES_SHARE = 1 / 16;
 /** The part of the limit for the unused containers of one session. Its further ones are hardly the parents of locks. */
-const UNUSED_SHARE = 1 / 2048;
+const UNUSED_SHARE = 1 / 512;
 const SMALL_BYTES = 4096;
 /** The further ephemerals of a session are hardly locks. */
 const EPHEMERALS_MAX = 1000;
@@ -135,6 +135,11 @@ export class MemoryGuard {
     if (left > 0 || (left < 0 && isFull)) this.#freedBytes.set(session, left);
     else this.#freedBytes.delete(session);
     return undefined;
+  }
+
+  /** Whether a new persistent znode with data would be refused, whatever its size. */
+  refusesData(session: SessionId): boolean {
+    return this.#options.changes.memoryBytes > this.#fullBytes && (this.#freedBytes.get(session) ?? 0) <= 0;
   }
 
   onSessionClosed(session: SessionId): void {

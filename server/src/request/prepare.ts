@@ -1,6 +1,7 @@
 import {
   ErrorCode,
   isCreateMode,
+  isEphemeral,
   type JuteWriter,
   MarshallingError,
   type MultiOperation,
@@ -49,8 +50,14 @@ function prepareChecked(request: Request, outlook: Outlook, txn: JuteWriter): Pr
       case OpCode.create:
       case OpCode.create2:
       case OpCode.createContainer:
-      case OpCode.createTTL:
-        return prepareCreate(request, type, WriteFields.read(type, body), outlook, txn);
+      case OpCode.createTTL: {
+        const create = WriteFields.read(type, body);
+        const outcome = prepareCreate(request, type, create, outlook, txn);
+        // Its client would create the parents, and leave them behind when the znode is refused.
+        const lacksParent = typeof outcome !== 'number' && outcome.refused === ErrorCode.NO_NODE;
+        const isLasting = create.data.length > 0 && !(isCreateMode(create.flags) && isEphemeral(create.flags));
+        return lacksParent && isLasting && outlook.memory?.refusesData(request.sessionId) ? NO_ROOM : outcome;
+      }
       case OpCode.delete:
         return prepareDelete(request, WriteFields.read(type, body), outlook, txn);
       case OpCode.deleteContainer:

@@ -31,7 +31,7 @@ const RUNAWAYS: Record<string, Write> = {
   'containers with data': (client, path) => client.create(path, { data: LARGE, mode: 'CONTAINER' }),
   containers: (client, path) => client.createContainers(path),
   'parents of refused znodes': (client, path) =>
-    client.create(`${path}/state`, { data: 'x', containers: true }).catch(async (error: unknown) => {
+    client.create(`${path}/state`, { data: '', containers: true }).catch(async (error: unknown) => {
       if ((await client.checkExists(path)) === undefined) throw error;
     }),
   'new data': afterCreate((client, path) => client.setData(path, LARGE)),
@@ -73,6 +73,14 @@ it.each(Object.entries(RUNAWAYS))('%s are stopped, and locks, jobs and messages 
 
   await run.performElsewhere(() => run.other.delete('/runaway', { children: true }));
   await run.performElsewhere(() => run.other.create('/again', { data: LARGE }));
+});
+
+it('a znode that is refused in a full tree leaves no parents', async () => {
+  const { run } = await withJobs({}, WORLD);
+  await runAway(run, RUNAWAYS['empty znodes'] as Write);
+  const creating = run.perform(() => run.client.create('/orders/1/state', { data: 'new', containers: true }));
+  await expect(creating).rejects.toMatchObject({ code: 'QUOTA_EXCEEDED' });
+  expect(run.textAt('/orders')).toBeUndefined();
 });
 
 it('a session takes ever new locks in a full tree, because their parents are used', async () => {
