@@ -273,11 +273,10 @@ describe('closeOnSignals', () => {
     ['after', 'closeOnSignals(client); consume();'],
   ])('uses no attempt if a listener that was added %s it ends a stream', async (_, start) => {
     const closing = `
-      const { firstValueFrom, fromEvent, takeUntil } = await import('rxjs');
+      const { fromEvent, takeUntil } = await import('rxjs');
       const { messages$ } = await import('${new URL('rx.js', recipes)}');
       const queue = new recipes.JobQueue(client, '/jobs', { partitions: 1 });
       await queue.add('a', { id: 'a', attempts: 1 });
-      for (let freeExits = 2; freeExits > 0; freeExits--) await firstValueFrom(messages$(queue));
       await new Promise((resolve) => {
         const consume = () => messages$(queue).pipe(takeUntil(fromEvent(process, 'SIGTERM'))).subscribe(resolve);
         ${start}
