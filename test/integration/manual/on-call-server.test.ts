@@ -183,6 +183,10 @@ const INCIDENTS: Record<string, (context: TestContext) => Promise<void>> = {
     const returned = await start(old.settings, 3);
     await expect.poll(() => ready(returned)).toBe('200 ready: follower');
     expect(await metric(returned, 'digest_mismatches_count')).toBe(1);
+    await Promise.all(next.map((server) => server.close()));
+    rmSync(join(folder, '1'), { recursive: true });
+    const emptied = await start(old.settings, 1);
+    await expect.poll(() => ready(emptied)).toContain('it has no data');
   },
   'The disk is full': async ({ skip }) => {
     skip(!existsSync('/dev/full'), 'this system has no /dev/full');
