@@ -53,7 +53,10 @@ describe('with db.autocreate=false', () => {
     for (const member of members) await initialize(member);
     // A restart before the first election changes nothing, for an initialized member as for a wiped one.
     await (await intact.start()).start();
-    await (await (await wiped.start()).connect()).create('/acknowledged');
+    await wiped.start();
+    await (await outdated.start()).connect();
+    await outdated.stop();
+    await (await wiped.connect()).create('/acknowledged');
     await Promise.all([intact.stop(), wiped.stop()]);
     loseData(wiped);
     await (await wiped.start()).start();
@@ -115,7 +118,7 @@ describe('cleanup', () => {
 
   /** Each start writes a snapshot and begins a log. */
   async function withSixSnapshots(): Promise<ConfiguredServer> {
-    const server = await ConfiguredServer.alone();
+    const server = await ConfiguredServer.alone('autopurge.purgeInterval=0');
     for (let count = 1; count <= 6; count++) {
       await (await (await server.start()).connect()).create(`/${count}`);
       await expect.poll(() => snapshotsOf(server), { interval: 10 }).toHaveLength(count);

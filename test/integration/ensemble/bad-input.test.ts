@@ -180,7 +180,7 @@ describe('an ensemble of three processes', () => {
     const own = await epochsOf(member);
     await writeEpochs(member, { accepted: '99', current: '99' });
     await ensemble.restart(member);
-    await expect.poll(() => member.output()).toContain('is older than 99, which was accepted before');
+    await expect.poll(() => member.output()).toMatch(/stays out: another ensemble runs at .*, and has a quorum/);
     await using client = await connectThrough(leader.connectString);
     await client.create(`/without-it-${++paths}`);
     expect(await member.mode()).toBe('none');
