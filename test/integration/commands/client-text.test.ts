@@ -20,7 +20,7 @@ describe.skipIf(whyNoTerminal() !== undefined)("a client's text", () => {
 
   beforeAll(async () => {
     dataDir = await mkdtemp(join(tmpdir(), 'client-text-'));
-    server = await ZooKeeperServer.start({ dataDir, clientPort: 0, clientPortAddress: '127.0.0.1', snapCount: 10 });
+    server = await ZooKeeperServer.start({ dataDir, clientPort: 0, snapCount: 10, purgeIntervalMs: 0 });
     await using client = await connect(server.connectString);
     await client.create(`/${NAME}`);
     await client.create('/data', { data: DATA });
