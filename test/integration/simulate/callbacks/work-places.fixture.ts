@@ -138,7 +138,6 @@ export const WORK_PLACES: Place[] = [
       observable: undefined,
       told: { kills: BY_MANAGER },
       without: SYNCHRONOUS,
-      steady: { blocks: 'an item is read before its run is noted', kills: 'an item is read before its run is noted' },
       start: (client, code) => queueOf(client, reading(code)).onMessage(() => sleep(1), { maxCrashes: 3 }),
     },
   ),
