@@ -246,6 +246,8 @@ async function writeMember() {
     const others = clientPorts.filter((_, index) => index !== id - 1).map((port) => `127.0.0.1:${port}`);
     sessions.push(await writeEverything(others.join(), `/round ${round + 1}`));
     ends[id - 1] = start(id);
+    // A member without data votes only after it has followed a leader.
+    await (await connect(`127.0.0.1:${clientPorts[id - 1]}`)).close();
   }
   const znodes = await listOf(`127.0.0.1:${clientPorts[0]}`);
   await Promise.all(ends.map((end) => end('SIGKILL')));
