@@ -212,8 +212,10 @@ async function writeStandalone() {
   const connectString = `127.0.0.1:${port}`;
   const sessions = [];
   for (const [life, compression] of ['', 'gz', 'snappy', ''].entries()) {
-    const settings = [`dataDir=${folder}/data`, `clientPort=${port}`, `snapshot.compression.method=${compression}`];
-    const end = startServer(folder, compression === '' ? settings.slice(0, 2) : settings);
+    // The tests start from each snapshot, so all must stay.
+    const settings = [`dataDir=${folder}/data`, `clientPort=${port}`, 'autopurge.purgeInterval=0'];
+    if (compression !== '') settings.push(`snapshot.compression.method=${compression}`);
+    const end = startServer(folder, settings);
     sessions.push(await writeEverything(connectString, `/life ${life + 1}`));
     await end(life < 3 ? 'SIGTERM' : 'SIGKILL');
   }
