@@ -16,6 +16,7 @@ interface Request {
 }
 
 interface Response extends Closing {
+  readonly req: Request;
   readonly headersSent: boolean;
   readonly writableFinished: boolean;
   /** The headers as they were sent. Nothing else shows those of `writeHead`. */
@@ -44,7 +45,18 @@ const EVENT_STREAM = 'text/event-stream';
 const isEventStream = ({ method, headers }: Request, response: Response): boolean =>
   method === 'GET' && (headers.accept === EVENT_STREAM || String(response._header).includes(EVENT_STREAM));
 
-/** Follows the server's requests from now on. `close` resolves when all are answered. */
+/** Node's own list, which its `closeIdleConnections` reads. No public call shows the requests that are under way. */
+interface Connections {
+  all(): readonly { readonly socket?: { readonly _httpMessage?: Response | null } | null }[];
+}
+
+function openResponses(server: HttpServer): Response[] {
+  const key = Object.getOwnPropertySymbols(server).find(({ description }) => description === 'http.server.connections');
+  const connections: Connections | undefined = key && Reflect.get(server, key);
+  return connections?.all().flatMap(({ socket }) => socket?._httpMessage ?? []) ?? [];
+}
+
+/** Follows the server's requests, also those that have begun. `close` resolves when all are answered. */
 export function followRequests(server: HttpServer): { close(): Promise<void>; forget(): void } {
   /** Each connection answers in order, so its last response is enough. */
   const lastResponses = new Map<Closing, { readonly request: Request; readonly response: Response }>();
@@ -66,6 +78,7 @@ export function followRequests(server: HttpServer): { close(): Promise<void>; fo
       last.response.setHeader('connection', 'close');
     last?.response.once('close', () => onChange?.());
   };
+  for (const response of openResponses(server)) onRequest(response.req, response);
   server.prependListener('request', onRequest);
   return {
     close: () =>

@@ -43,6 +43,18 @@ describe('the close of an HTTP server', () => {
     expect(await text((await second.answer)[0])).toBe('a stream ends');
   });
 
+  it('waits for a request that began before the server was followed', async () => {
+    const server = createServer();
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const answer = once(get({ host: '127.0.0.1', port: server.address().port }), 'response');
+    const [, response] = await once(server, 'request');
+    const closed = followRequests(server).close();
+    expect(await Promise.race([closed, turn().then(() => 'waits')])).toBe('waits');
+    response.end('early');
+    await closed;
+    expect(await text((await answer)[0])).toBe('early');
+  });
+
   it('waits for no idle, unused or upgraded connection, and refuses new ones', async () => {
     const server = createServer((_, response) => response.end());
     const { port, ask, close } = await start(server);
