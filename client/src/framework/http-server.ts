@@ -18,6 +18,7 @@ interface Request {
 interface Response extends Closing {
   readonly req: Request;
   readonly headersSent: boolean;
+  readonly writableEnded: boolean;
   readonly writableFinished: boolean;
   /** The headers as they were sent. Nothing else shows those of `writeHead`. */
   readonly _header?: unknown;
@@ -83,13 +84,20 @@ export function followRequests(server: HttpServer): { close(): Promise<void>; fo
   return {
     close: () =>
       new Promise((resolve) => {
+        let isClosed = false;
         onChange = () => {
+          if (!isClosed) {
+            // Node's close takes such a connection for idle, and cuts the rest of its response off.
+            if (lastResponses.values().some(({ response }) => response.writableEnded && !response.writableFinished))
+              return;
+            isClosed = true;
+            server.close();
+          }
           for (const { request, response } of lastResponses.values())
             if (!response.writableFinished && !isEventStream(request, response)) return;
           resolve();
         };
         for (const socket of lastResponses.keys()) letEnd(socket);
-        server.close();
         onChange();
       }),
     forget: () => void server.off('request', onRequest),

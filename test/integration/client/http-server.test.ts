@@ -55,6 +55,16 @@ describe('the close of an HTTP server', () => {
     expect(await text((await answer)[0])).toBe('early');
   });
 
+  it('lets a slow reader get all of a response that has ended', async () => {
+    const { ask, close } = await start(createServer());
+    const { response, answer } = await ask();
+    response.end('x'.repeat(30_000_000));
+    const [body] = await answer;
+    const closing = close();
+    expect((await text(body)).length).toBe(30_000_000);
+    await closing.done;
+  });
+
   it('waits for no idle, unused or upgraded connection, and refuses new ones', async () => {
     const server = createServer((_, response) => response.end());
     const { port, ask, close } = await start(server);
