@@ -33,7 +33,7 @@ const Reserve = {
 /** The part of the limit that all reserves take together. */
 const RESERVES_SHARE = 1 / 16;
 /** The part of the limit for the unused containers of one session. Its further ones are hardly the parents of locks. */
-const UNUSED_SHARE = 1 / 512;
+const UNUSED_SHARE = 1 / 2048;
 const SMALL_BYTES = 4096;
 /** The further ephemerals of a session are hardly locks. */
 const EPHEMERALS_MAX = 1000;
@@ -101,7 +101,7 @@ export class MemoryGuard {
    * @returns the path of the znode that has no room; undefined if the write may go on
    */
   check(session: SessionId, mark: number): string | undefined {
-    const { changes, limitBytes, onRefused } = this.#options;
+    const { changes, limitBytes } = this.#options;
     const treeBytes = changes.memoryBytes;
     this.#baseBytes = Math.max(this.#fullBytes, Math.min(this.#baseBytes, treeBytes));
     if (treeBytes < this.#fullBytes - limitBytes * RESERVES_SHARE) {
@@ -125,7 +125,7 @@ export class MemoryGuard {
       };
       const path = effects.find(lacksRoom)?.znode.path.toString();
       if (path !== undefined) {
-        onRefused(`a write of ${path} is refused: ${whyFull(treeBytes, limitBytes)}`);
+        this.#logRefusal(path);
         return path;
       }
       for (const { znode, memoryBytes } of newUnused)
@@ -137,9 +137,16 @@ export class MemoryGuard {
     return undefined;
   }
 
-  /** Whether a new persistent znode with data would be refused, whatever its size. */
-  refusesData(session: SessionId): boolean {
-    return this.#options.changes.memoryBytes > this.#fullBytes && (this.#freedBytes.get(session) ?? 0) <= 0;
+  /** Judges a new persistent znode with data before its parents exist. True if no size of it would have room. */
+  refusesData(session: SessionId, path: string): boolean {
+    const isRefused = this.#options.changes.memoryBytes > this.#fullBytes && (this.#freedBytes.get(session) ?? 0) <= 0;
+    if (isRefused) this.#logRefusal(path);
+    return isRefused;
+  }
+
+  #logRefusal(path: string): void {
+    const { changes, limitBytes, onRefused } = this.#options;
+    onRefused(`a write of ${path} is refused: ${whyFull(changes.memoryBytes, limitBytes)}`);
   }
 
   onSessionClosed(session: SessionId): void {

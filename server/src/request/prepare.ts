@@ -56,7 +56,9 @@ function prepareChecked(request: Request, outlook: Outlook, txn: JuteWriter): Pr
         // Its client would create the parents, and leave them behind when the znode is refused.
         const lacksParent = typeof outcome !== 'number' && outcome.refused === ErrorCode.NO_NODE;
         const isLasting = create.data.length > 0 && !(isCreateMode(create.flags) && isEphemeral(create.flags));
-        return lacksParent && isLasting && outlook.memory?.refusesData(request.sessionId) ? NO_ROOM : outcome;
+        return lacksParent && isLasting && outlook.memory?.refusesData(request.sessionId, create.path.toString())
+          ? NO_ROOM
+          : outcome;
       }
       case OpCode.delete:
         return prepareDelete(request, WriteFields.read(type, body), outlook, txn);
