@@ -190,3 +190,15 @@ it('a server warns at its start if the stored tree is full under its memory limi
   expect(await warningsUnder(16)).toEqual([]);
   expect(await warningsUnder(8)).toEqual([expect.stringContaining('delete znodes, or raise the limit above 13 MiB')]);
 });
+
+it('a server logs that a full tree refuses a znode whose parent is missing', async () => {
+  const first = await start();
+  await create(first, 40, 'n'.repeat(20_000));
+  await first.close();
+  await using server = await start({ memoryBytesMax: 8 * 2 ** 20 });
+  const { connection } = await RawConnection.withSession(server.address.port);
+  const request = { path: '/orders/1', data: Buffer.from('new'), acl: OPEN_ACL, flags: CreateMode.PERSISTENT };
+  await connection.call(operations.create, request);
+  connection.destroy();
+  expect(lines).toContainEqual(expect.stringMatching(/a write of \/orders\/1 is refused: .*fills a memory limit/));
+});
