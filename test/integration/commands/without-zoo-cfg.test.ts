@@ -1,7 +1,7 @@
 // @module-tag long
 /** `zkserver` as a container runs it: with variables and flags, and under probes. Runs what `npm run build` made. */
 
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -57,6 +57,8 @@ it('a first try listens on 127.0.0.1, names --host, hides its token, and can be 
   expect(await run('start --port 0')).toEqual(success('STARTED'));
   expect(log()).toMatch(/^.*\n.*--host 0\.0\.0\.0\n(.*\n)*.*serving on 127\.0\.0\.1:(.*\n)*.*token=/);
   if (process.platform !== 'win32') expect(statSync(join(cwd, 'zookeeper.out')).mode & 0o077).toBe(0);
+  execFileSync('git', ['init', '--quiet'], { cwd });
+  expect(execFileSync('git', ['status', '--porcelain'], { cwd, encoding: 'utf8' })).toBe('');
   writeFileSync(join(cwd, 'zoo.cfg'), 'dataDir=production\nclientPort=0\n');
   for (const words of ['start', 'start-foreground', 'restart', 'print-cmd', 'recover'])
     expect((await run(words)).output).toMatch(/production, which has no data.*zookeeper-data/);
