@@ -115,7 +115,8 @@ export class HistoryGuard {
     // A voter that belongs to every quorum has every confirmed write.
     if (!peer.membership.hasQuorum((voter) => voter !== server)) return;
     step({ kind: 'historyShared' });
-    if (standing === 'serving' || !peer.membership.isVoter(self) || this.#whyEmpty !== undefined) return;
+    const canCopy = standing === 'serving' || peer.leader !== undefined;
+    if (canCopy || !peer.membership.isVoter(self) || this.#whyEmpty !== undefined) return;
     this.#whyEmpty =
       `it has no data, but server ${server} has, so it does not vote until it has copied a leader's. Start the other members. ` +
       'If they can form no majority without it, stop all, and run "zkserver recover" on the one with the newest data. ' +
