@@ -2,7 +2,7 @@
 import { read } from './files.js';
 
 /** The private workspaces that `curator-ts` is joined from. Each imports only from those before it. */
-export const PARTS = ['protocol', 'client', 'recipes', 'server', 'console', 'simulator', 'nestjs'];
+export const PARTS = ['protocol', 'client', 'recipes', 'server', 'console', 'shell', 'simulator', 'nestjs'];
 
 export const manifestOf = (folder) => JSON.parse(read(`${folder}/package.json`));
 

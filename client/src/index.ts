@@ -37,23 +37,25 @@ export {
   toJson,
 } from 'zookeeper-protocol-ts/internal';
 export type { Authorization } from './connection/credentials.ts';
+export { type EnsembleProvider, FixedEnsembleProvider } from './connection/ensemble-provider.ts';
 export {
   type Attempt,
   type FrameworkEvents,
   IllegalStateError,
   type Lifecycle,
 } from './connection/framework-connection.ts';
+export {
+  BoundedExponentialBackoffRetry,
+  ExponentialBackoffRetry,
+  type RetryContext,
+  RetryForever,
+  RetryNTimes,
+  RetryOneTime,
+  type RetryPolicy,
+  RetryUntilElapsed,
+  SessionFailedRetryPolicy,
+} from './connection/retry-policies.ts';
 export { SessionFailedError, type SessionScope, type WithSessionOptions } from './connection/with-session.ts';
-export type { ConnectionState, ConnectionStateErrorPolicy } from './connection-state.ts';
-export { DeserializationError } from './deserialization-error.ts';
-export type {
-  ClientMessage,
-  ConnectionStateMessage,
-  RequestMessage,
-  RetryMessage,
-  SessionMessage,
-} from './diagnostics.ts';
-export { type EnsembleProvider, FixedEnsembleProvider } from './ensemble/ensemble-provider.ts';
 export {
   AuthFailedError,
   BadArgumentsError,
@@ -92,10 +94,9 @@ export {
   TlsError,
   UnimplementedError,
   ZooKeeperError,
-} from './errors.ts';
-export { isRetryable } from './failure-table.ts';
-export type { ZookeeperCompatibility } from './features/server-features.ts';
-export { closeOnSignals } from './framework/close-on-signals.ts';
+} from './errors/errors.ts';
+export { isRetryable } from './errors/failure-table.ts';
+export type { AbortSignalWith } from './events/on-abort.ts';
 export { CuratorFrameworkFactory, CuratorFrameworkState } from './framework/factory.ts';
 export { CuratorFramework, connect, WatcherRemoveCuratorFramework } from './framework/framework.ts';
 export {
@@ -105,9 +106,6 @@ export {
   type FrameworkOptions,
 } from './framework/options.ts';
 export { recommended, recommendedForApache } from './framework/recommended.ts';
-export { GzipCompressionProvider } from './gzip-compression-provider.ts';
-export { type LogEntry, type LogFields, type Logger, type LogLevel, pinoLogger, winstonLogger } from './logger.ts';
-export type { AbortSignalWith } from './on-abort.ts';
 export type { ACLProvider } from './operations/acl-provider.ts';
 export { type CompressionProvider, DataInconsistencyError } from './operations/compression.ts';
 export type { GetConfigBuilder, ReconfigBuilder, ReconfigOptions } from './operations/config.ts';
@@ -118,6 +116,7 @@ export type { ExistsBuilder, ExistsOptions } from './operations/exists.ts';
 export type { GetAclBuilder, GetAclOptions, ZnodeAcl } from './operations/get-acl.ts';
 export type { GetChildrenBuilder, GetChildrenOptions, ZnodeChildren } from './operations/get-children.ts';
 export type { GetDataBuilder, GetDataOptions, ZnodeData } from './operations/get-data.ts';
+export { GzipCompressionProvider } from './operations/gzip-compression-provider.ts';
 export { protectedIdOf, withoutProtection } from './operations/protection.ts';
 export type { ReadOptions } from './operations/read-options.ts';
 export type { SetAclBuilder, SetAclOptions } from './operations/set-acl.ts';
@@ -137,17 +136,6 @@ export type {
   RemoveWatchesOptions,
   WatchesBuilder,
 } from './operations/watches.ts';
-export {
-  BoundedExponentialBackoffRetry,
-  ExponentialBackoffRetry,
-  type RetryContext,
-  RetryForever,
-  RetryNTimes,
-  RetryOneTime,
-  type RetryPolicy,
-  RetryUntilElapsed,
-  SessionFailedRetryPolicy,
-} from './retry.ts';
 export { type SchemaJsonOptions, schemaSetFromJson } from './schema/schema-json.ts';
 export {
   type Allowance,
@@ -158,8 +146,8 @@ export {
   SchemaViolationError,
   type SchemaWrite,
 } from './schema/schema-set.ts';
-export type { RequestTrace } from './session/request/session-request.ts';
-export type { SessionState } from './session/session.ts';
+export type { ConnectionState, ConnectionStateErrorPolicy } from './session/connection-state.ts';
+export type { ZookeeperCompatibility } from './session/features/server-features.ts';
 export type {
   Clock,
   Connection,
@@ -168,10 +156,22 @@ export type {
   Ports,
   Timer,
   Transport,
-} from './session/transport.ts';
+} from './session/ports.ts';
+export type { RequestTrace } from './session/request/session-request.ts';
+export type { SessionState } from './session/session.ts';
 export type { WatchedEvent, Watcher } from './session/watch-registry.ts';
-export type { ClientTls, TlsOptions } from './tls/tls-options.ts';
+export { closeOnSignals } from './shutdown/close-on-signals.ts';
+export {
+  type LogEntry,
+  type LogFields,
+  type Logger,
+  type LogLevel,
+  pinoLogger,
+  winstonLogger,
+} from './telemetry/logger.ts';
+export type { ClientTls, TlsOptions } from './transport/tls-options.ts';
 export type { WatchStreamOptions } from './watch/change-stream.ts';
+export { DeserializationError } from './watch/deserialization-error.ts';
 export type { TreeSelector } from './watch/tree-view.ts';
 export { Znode, type ZnodeJson } from './watch/znode.ts';
 export type {
@@ -182,6 +182,13 @@ export type {
   ZnodeChange,
 } from './watch/znode-change.ts';
 export type { CallOptions } from './zookeeper/call.ts';
+export type {
+  ClientMessage,
+  ConnectionStateMessage,
+  RequestMessage,
+  RetryMessage,
+  SessionMessage,
+} from './zookeeper/diagnostics.ts';
 export type { MultiOperation, MultiReadOperation, MultiReadResult, MultiResult } from './zookeeper/multi.ts';
 export type { ListOptions, VersionOptions, WatchOptions } from './zookeeper/options.ts';
 export { ZooKeeper, type ZooKeeperOptions } from './zookeeper/zookeeper.ts';

@@ -1,9 +1,7 @@
-/** `zkcli` with the commands that need recipes. Each of them is loaded when it is used, so the others start no later. */
-import { main } from 'zookeeper-client-ts/zkcli/internal';
-import { recipeCommands } from 'zookeeper-console-ts/shell';
+import { main } from 'zookeeper-shell-ts';
 import { hostAnyFolder } from './hosting/commands.ts';
 
 hostAnyFolder();
 // Without a listener, Node opens its debugger to every user of the machine.
 process.on('SIGUSR1', () => undefined);
-process.exitCode = await main(process.argv.slice(2), recipeCommands);
+process.exitCode = await main(process.argv.slice(2));

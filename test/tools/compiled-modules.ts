@@ -15,12 +15,12 @@ import type { Plugin } from 'vitest/config';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const OUTPUT = join(root, 'test/dist/modules');
 const FOLDERS = [
-  ...['protocol', 'client', 'recipes', 'server', 'console', 'simulator'].map((name) => `${name}/src`),
+  ...['protocol', 'client', 'recipes', 'server', 'console', 'shell', 'simulator'].map((name) => `${name}/src`),
   ...['support', 'unit', 'property', 'simulation', 'integration', 'interop'].map((name) => `test/${name}`),
 ];
-/** These load large libraries or the shell, or are no part of a package. */
+/** These load large libraries, or are no part of a package. */
 const RARELY_NEEDED =
-  /fixture|[\\/](cli|telemetry)[\\/]|protocol.src.tls|tls.credentials|\b(rx|observables?|watch-leader|prom-client|opentelemetry)\.ts$/;
+  /fixture|recipes.src.telemetry|protocol.src.tls|tls.credentials|\b(rx|observables?|watch-leader|prom-client|opentelemetry)\.ts$/;
 /** Node loads a few large files much faster than hundreds of small ones. Lower packages come first. */
 const SHARED = ['protocol', 'client', 'recipes', 'server'].map((name, index) => ({
   name,

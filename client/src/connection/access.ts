@@ -1,8 +1,8 @@
 /** How a second client reaches what a first one reaches, and no more. The mounted console has such a client. */
 
 import type { SaslCredentials } from 'zookeeper-protocol-ts/internal';
-import type { Renewable } from '../asking-transport.ts';
-import type { Transport } from '../session/transport.ts';
+import type { Transport } from '../session/ports.ts';
+import type { Renewable } from '../transport/asking-transport.ts';
 import type { Authorization } from './credentials.ts';
 
 export interface Access {

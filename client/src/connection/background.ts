@@ -1,5 +1,5 @@
 /** Finishes what failed calls have left to do, such as deleting a znode. Each failed call adds at most one task. */
-import { outsideLocks } from '../async-scopes.ts';
+import { outsideLocks } from '../events/async-scopes.ts';
 import type { CallAttempt } from '../operations/operation-options.ts';
 import type { CallTerms, RetriedCalls } from './retried-call.ts';
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { ConnectionState } from '../connection-state.ts';
 import { CuratorFramework } from '../framework/framework.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryForever, RetryNTimes, type RetryPolicy } from '../retry.ts';
+import type { ConnectionState } from '../session/connection-state.ts';
 import { FakeMachine } from '../session/fake-machine.fixture.ts';
 import { CircuitBreaker } from './circuit-breaker.ts';
+import { RetryForever, RetryNTimes, type RetryPolicy } from './retry-policies.ts';
 
 function breaker(policy: RetryPolicy) {
   const machine = new FakeMachine();

@@ -6,10 +6,11 @@
  * one, because the program may have acquired a lock during it. (Curator delivers only the first LOST.) All listeners of
  * a client share one breaker (CURATOR-533).
  */
-import { type ConnectionState, isConnectedState } from '../connection-state.ts';
-import { ConnectionLossError } from '../errors.ts';
-import type { RetryPolicy } from '../retry.ts';
-import type { Clock, Timer } from '../session/transport.ts';
+
+import { ConnectionLossError } from '../errors/errors.ts';
+import { type ConnectionState, isConnectedState } from '../session/connection-state.ts';
+import type { Clock, Timer } from '../session/ports.ts';
+import type { RetryPolicy } from './retry-policies.ts';
 
 export interface CircuitBreakerOptions {
   /** Sets the length and number of the pauses. After the last pause, every state is delivered again. */

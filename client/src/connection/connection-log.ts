@@ -3,10 +3,10 @@
  * lost. Without a logger, only losses are printed, and that no server has been reached yet.
  */
 import { NO_SESSION, toHex } from 'zookeeper-protocol-ts';
-import { type ConnectionState, type ConnectionStateInput, isConnectedState } from '../connection-state.ts';
-import { toReasons } from '../errors.ts';
-import { debugLogger, type LogEntry, type Logger, type LogLevel, log } from '../logger.ts';
-import type { Clock, Timer } from '../session/transport.ts';
+import { toReasons } from '../errors/errors.ts';
+import { type ConnectionState, type ConnectionStateInput, isConnectedState } from '../session/connection-state.ts';
+import type { Clock, Timer } from '../session/ports.ts';
+import { debugLogger, type LogEntry, type Logger, type LogLevel, log } from '../telemetry/logger.ts';
 import { startOwnTimer } from '../test-time/keep-alive-clock.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { type Loss, LossLines } from './loss-lines.ts';

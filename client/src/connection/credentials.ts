@@ -1,5 +1,5 @@
 /** The identities that a client presents in every session. */
-import type { Renewable } from '../asking-transport.ts';
+import type { Renewable } from '../transport/asking-transport.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 
 /** An identity that a client takes on: `{ scheme: 'digest', auth: 'user:password' }`. */

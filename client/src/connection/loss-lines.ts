@@ -5,9 +5,9 @@
  * What must always hold: a gathered loss is printed, also if the client closes or the process exits first. Many programs
  * exit as soon as a signal fires.
  */
-import { getOrCreate } from '../get-or-create.ts';
-import { debugLogger, log } from '../logger.ts';
-import type { Clock } from '../session/transport.ts';
+import { getOrCreate } from '../collections/get-or-create.ts';
+import type { Clock } from '../session/ports.ts';
+import { debugLogger, log } from '../telemetry/logger.ts';
 import { startOwnTimer } from '../test-time/keep-alive-clock.ts';
 
 export interface Loss {

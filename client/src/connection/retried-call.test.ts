@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { CuratorFramework } from '../framework/framework.ts';
 import { bookkeeping, FATE, newFate, ONE_ATTEMPT } from '../operations/call-fate.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryNTimes } from '../retry.ts';
+import { RetryNTimes } from './retry-policies.ts';
 
 const opened: CuratorFramework[] = [];
 afterEach(() => {

@@ -10,8 +10,8 @@
  * - A write that got no reply is sent again only if it was not applied, unless its caller finds that out itself.
  */
 
-import type { ConnectionState } from '../connection-state.ts';
-import { publishRetry } from '../diagnostics.ts';
+import { CALL_BYTES, mayWait, TOO_MANY_WAIT } from '../checks/memory-limits.ts';
+import { type ListenerEntry, ListenerList } from '../collections/listener-list.ts';
 import {
   ConnectionLossError,
   closedMeanwhile,
@@ -19,21 +19,21 @@ import {
   InvalidArgumentError,
   isZooKeeperError,
   OperationTimeoutError,
-} from '../errors.ts';
-import { isRetryable, isTransient } from '../failure-table.ts';
-import { CALL_BYTES, mayWait, TOO_MANY_WAIT } from '../limits.ts';
-import { type ListenerEntry, ListenerList } from '../listener-list.ts';
-import { describeError } from '../logger.ts';
-import { onAbort } from '../on-abort.ts';
+} from '../errors/errors.ts';
+import { isRetryable, isTransient } from '../errors/failure-table.ts';
+import { onAbort } from '../events/on-abort.ts';
 import { FATE, ONE_ATTEMPT } from '../operations/call-fate.ts';
 import type { CallAttempt, OperationOptions, RetryingCaller } from '../operations/operation-options.ts';
 import { type LostWrite, LostWrites, unknownOutcome } from '../resend/lost-writes.ts';
-import type { RetryPolicy } from '../retry.ts';
-import { type Clock, startLimit, type Timer } from '../session/transport.ts';
+import type { ConnectionState } from '../session/connection-state.ts';
+import { type Clock, startLimit, type Timer } from '../session/ports.ts';
+import { describeError } from '../telemetry/logger.ts';
 import { followCall } from '../test-time/waits.ts';
 import { checkMs, checkSignal } from '../zookeeper/arguments.ts';
 import type { Caller } from '../zookeeper/call.ts';
+import { publishRetry } from '../zookeeper/diagnostics.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
+import type { RetryPolicy } from './retry-policies.ts';
 
 /** What the calls of one view of a client have in common. */
 export interface CallTerms {

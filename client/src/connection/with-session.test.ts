@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { ClientClosedError, InvalidArgumentError, NoNodeError, SessionExpiredError } from '../errors.ts';
+import { ClientClosedError, InvalidArgumentError, NoNodeError, SessionExpiredError } from '../errors/errors.ts';
 import { CuratorFramework } from '../framework/framework.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryNTimes, SessionFailedRetryPolicy } from '../retry.ts';
+import { RetryNTimes, SessionFailedRetryPolicy } from './retry-policies.ts';
 import { SessionFailedError, type SessionScope } from './with-session.ts';
 
 const opened: CuratorFramework[] = [];

@@ -7,13 +7,13 @@
 
 import { KeeperState, type SessionId, toHex } from 'zookeeper-protocol-ts';
 import { shareClasses } from 'zookeeper-protocol-ts/internal';
-import { rejectAtCallSite } from '../call-site.ts';
-import { publishCaught } from '../channels/story-channels.ts';
-import { ClientClosedError, closedMeanwhile, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors.ts';
+import { checkOptions } from '../checks/option-checks.ts';
+import { rejectAtCallSite } from '../errors/call-site.ts';
+import { ClientClosedError, closedMeanwhile, hasCode, InvalidArgumentError, ZooKeeperError } from '../errors/errors.ts';
 import { callListener, listenerOf } from '../events/event-source.ts';
-import { type AbortSignalWith, onAbort } from '../on-abort.ts';
+import { type AbortSignalWith, onAbort } from '../events/on-abort.ts';
 import { type OperationOptions, operationOptionNames } from '../operations/operation-options.ts';
-import { checkOptions } from '../usage-warnings.ts';
+import { publishCaught } from '../telemetry/story-channels.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { Attempt, FrameworkConnection, FrameworkEvents } from './framework-connection.ts';
 import type { CallTerms } from './retried-call.ts';

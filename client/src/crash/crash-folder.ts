@@ -16,10 +16,10 @@
 import { createRequire } from 'node:module';
 import { createServer, type Socket } from 'node:net';
 import timers from 'node:timers';
-import { FolderError } from '../errors.ts';
-import { messageOf } from '../failure.ts';
+import { FolderError } from '../errors/errors.ts';
+import { messageOf } from '../errors/failure.ts';
 import type { SessionKey } from '../session/session-options.ts';
-import { systemClock } from '../session/tcp-transport.ts';
+import { systemClock } from '../transport/tcp-transport.ts';
 import type { CrashOption } from './crash-option.ts';
 import { Signs, TRY_MS } from './signs.ts';
 

@@ -8,7 +8,7 @@
  *   a job, so it must not go while the drain still waits for that job.
  * - Each signal fires before its work is given up.
  */
-import { type Clock, startLimit, type Timer } from '../session/transport.ts';
+import { type Clock, startLimit, type Timer } from '../session/ports.ts';
 import { isJob, type Run, type RunningWork } from './running-work.ts';
 import { Stop, type StopStep, type StopTimes } from './stop.ts';
 

@@ -1,7 +1,8 @@
 /** The work that runs on a client, the writes that it has been given, and the callback that the calling code runs in. */
-import { AsyncScopes } from '../async-scopes.ts';
-import { ListenerList } from '../listener-list.ts';
-import type { Clock } from '../session/transport.ts';
+
+import { ListenerList } from '../collections/listener-list.ts';
+import { AsyncScopes } from '../events/async-scopes.ts';
+import type { Clock } from '../session/ports.ts';
 import type { Work } from './work.ts';
 
 export interface Run {

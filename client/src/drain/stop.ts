@@ -4,7 +4,7 @@
  *
  * What must always hold: a stop ends at most {@link GIVE_UP_MS} after it has given up, and then leaves no timer.
  */
-import type { Clock, Timer } from '../session/transport.ts';
+import type { Clock, Timer } from '../session/ports.ts';
 import { startOwnTimer } from '../test-time/keep-alive-clock.ts';
 import type { Work } from './work.ts';
 

@@ -2,8 +2,8 @@
  * Those who take work on a client. A shutdown stops them at once. But a resource that closes before the client, such as
  * an HTTP server, may wait for a job that no other process runs. Consumers then go on, until that need has passed.
  */
-import { ListenerList } from '../listener-list.ts';
-import type { Clock, Timer } from '../session/transport.ts';
+import { ListenerList } from '../collections/listener-list.ts';
+import type { Clock, Timer } from '../session/ports.ts';
 import type { Demand, Taker } from './work.ts';
 
 /** The idle workers of other processes get this long to take an awaited job. */

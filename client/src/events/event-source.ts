@@ -3,13 +3,13 @@
  * and the other listeners still run.
  */
 import { shareClasses } from 'zookeeper-protocol-ts/internal';
-import { outsideLocks } from '../async-scopes.ts';
-import { publishCaught } from '../channels/story-channels.ts';
-import { InvalidArgumentError } from '../errors.ts';
-import { type Origin, toFailureEntry } from '../failure-line.ts';
-import { ListenerList } from '../listener-list.ts';
-import { debugLogger, type Logger, log } from '../logger.ts';
-import { checkEventName } from '../usage-warnings.ts';
+import { checkEventName } from '../checks/option-checks.ts';
+import { ListenerList } from '../collections/listener-list.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
+import { type Origin, toFailureEntry } from '../telemetry/failure-line.ts';
+import { debugLogger, type Logger, log } from '../telemetry/logger.ts';
+import { publishCaught } from '../telemetry/story-channels.ts';
+import { outsideLocks } from './async-scopes.ts';
 import { type EventArgumentsOf, type EventName, Listenable, type ListenerOf, removable } from './listenable.ts';
 import { endsNodeWait } from './node-waits.ts';
 

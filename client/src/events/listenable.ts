@@ -1,6 +1,6 @@
 /** Gives everything that has `on` the other methods of Node's emitters, which `fromEvent` and `events.once` need. */
-import { ChurnMap } from '../churn-map.ts';
-import { InvalidArgumentError } from '../errors.ts';
+import { ChurnMap } from '../collections/churn-map.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
 
 /** Event name → the arguments of its listeners. With an index signature, it would accept every misspelt name. */
 export type EventArgumentsOf<Events> = Record<keyof Events, readonly unknown[]>;

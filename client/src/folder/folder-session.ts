@@ -10,7 +10,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import type { SessionId } from 'zookeeper-protocol-ts';
 import { RunFolder, type RunName, toFolderPath, toSessionName } from 'zookeeper-protocol-ts/folder/internal';
-import { FolderError, hasCode } from '../errors.ts';
+import { FolderError, hasCode } from '../errors/errors.ts';
 
 interface Sign {
   readonly run: RunFolder;

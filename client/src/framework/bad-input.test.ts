@@ -4,9 +4,6 @@
  */
 import { describe, expect, it } from 'vitest';
 import { CreateMode, OPEN_ACL, Permission } from 'zookeeper-protocol-ts';
-import { InvalidArgumentError, InvalidConnectStringError } from '../errors.ts';
-import { EventSource } from '../events/event-source.ts';
-import { FakeServer } from '../operations/fake-server.fixture.ts';
 import {
   BoundedExponentialBackoffRetry,
   ExponentialBackoffRetry,
@@ -14,7 +11,10 @@ import {
   RetryNTimes,
   RetryOneTime,
   RetryUntilElapsed,
-} from '../retry.ts';
+} from '../connection/retry-policies.ts';
+import { InvalidArgumentError, InvalidConnectStringError } from '../errors/errors.ts';
+import { EventSource } from '../events/event-source.ts';
+import { FakeServer } from '../operations/fake-server.fixture.ts';
 import { FakeMachine } from '../session/fake-machine.fixture.ts';
 import { ZooKeeper, type ZooKeeperOptions } from '../zookeeper/zookeeper.ts';
 import { CuratorFramework, connect } from './framework.ts';

@@ -1,9 +1,9 @@
 /** Who the client is, and where the ensemble is: what every new session starts with. */
 import { afterEach, describe, expect, it } from 'vitest';
-import { type EnsembleProvider, FixedEnsembleProvider } from '../ensemble/ensemble-provider.ts';
-import { AuthFailedError, InvalidArgumentError } from '../errors.ts';
+import { type EnsembleProvider, FixedEnsembleProvider } from '../connection/ensemble-provider.ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
+import { AuthFailedError, InvalidArgumentError } from '../errors/errors.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryNTimes } from '../retry.ts';
 import { CuratorFramework } from './framework.ts';
 import type { FrameworkOptions } from './options.ts';
 

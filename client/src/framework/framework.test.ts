@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { NO_SESSION, OPEN_ACL, type SessionId, toSessionId } from 'zookeeper-protocol-ts';
 import { IllegalStateError } from '../connection/framework-connection.ts';
-import type { ConnectionState } from '../connection-state.ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import {
   AuthFailedError,
   ClientClosedError,
@@ -10,9 +10,9 @@ import {
   InvalidConnectStringError,
   NoNodeError,
   SessionExpiredError,
-} from '../errors.ts';
+} from '../errors/errors.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryNTimes } from '../retry.ts';
+import type { ConnectionState } from '../session/connection-state.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { CuratorFramework, connect } from './framework.ts';
 import type { FrameworkOptions } from './options.ts';

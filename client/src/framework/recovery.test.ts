@@ -1,9 +1,9 @@
 /** How a client gets over lost sessions, refused credentials, an ensemble that moves, and stalls of its own process. */
 import { describe, expect, it } from 'vitest';
-import { FixedEnsembleProvider } from '../ensemble/ensemble-provider.ts';
-import { pinoLogger } from '../logger.ts';
+import { FixedEnsembleProvider } from '../connection/ensemble-provider.ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryNTimes } from '../retry.ts';
+import { pinoLogger } from '../telemetry/logger.ts';
 import { CuratorFramework, connect } from './framework.ts';
 import type { CuratorFrameworkBuilder } from './options.ts';
 

@@ -3,7 +3,7 @@
  * whether it is compressed. Writers and readers must agree, per call or for the whole client.
  */
 import { shareClasses } from 'zookeeper-protocol-ts/internal';
-import { ZooKeeperError } from '../errors.ts';
+import { ZooKeeperError } from '../errors/errors.ts';
 import { toOwnBytes } from '../zookeeper/arguments.ts';
 
 export interface CompressionProvider {

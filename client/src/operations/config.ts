@@ -4,8 +4,8 @@
  */
 
 import { WatcherType } from 'zookeeper-protocol-ts';
+import { checkOptions } from '../checks/option-checks.ts';
 import { NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
-import { checkOptions } from '../usage-warnings.ts';
 import type { ReconfigOptions as Reconfiguration } from '../zookeeper/arguments.ts';
 import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { CONFIG_PATH } from '../zookeeper/zookeeper.ts';

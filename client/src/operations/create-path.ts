@@ -1,5 +1,5 @@
 import { type Acl, CreateMode, parentOf } from 'zookeeper-protocol-ts';
-import { hasCode } from '../errors.ts';
+import { hasCode } from '../errors/errors.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
 import { IGNORES_STAT } from '../zookeeper/created-stat.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';

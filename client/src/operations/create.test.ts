@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CreateMode, ErrorCode, NO_SESSION, nameOf, parentOf } from 'zookeeper-protocol-ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import {
   ConnectionLossError,
   InvalidArgumentError,
@@ -7,10 +8,9 @@ import {
   NodeExistsError,
   NoNodeError,
   OperationTimeoutError,
-} from '../errors.ts';
+} from '../errors/errors.ts';
 import { CuratorFramework } from '../framework/framework.ts';
 import type { FrameworkOptions } from '../framework/options.ts';
-import { RetryNTimes } from '../retry.ts';
 import { FakeServer, type Fate, type ReceivedRequest } from './fake-server.fixture.ts';
 import { protectedIdOf, withoutProtection } from './protection.ts';
 

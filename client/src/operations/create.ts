@@ -9,11 +9,11 @@ import {
   parentOf,
   type Stat,
 } from 'zookeeper-protocol-ts';
-import { hasCode, InvalidArgumentError, type NodeExistsError } from '../errors.ts';
-import { isRefused } from '../failure-table.ts';
+import { checkFlag, checkOptions, optionNames } from '../checks/option-checks.ts';
+import { hasCode, InvalidArgumentError, type NodeExistsError } from '../errors/errors.ts';
+import { isRefused } from '../errors/failure-table.ts';
 import type { Evidence } from '../resend/evidence.ts';
 import { type Finding, NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
-import { checkFlag, checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkAcl, checkMode, checkNewData, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { ANY_VERSION } from '../zookeeper/counters.ts';

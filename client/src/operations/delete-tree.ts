@@ -1,7 +1,7 @@
 /** Deletes a znode with its descendants. A small tree goes in one transaction, so a refusal leaves all of it. */
 import { joinPath } from 'zookeeper-protocol-ts';
-import { hasCode, isZooKeeperError, PartlyDeletedError } from '../errors.ts';
-import { isRefused } from '../failure-table.ts';
+import { hasCode, isZooKeeperError, PartlyDeletedError } from '../errors/errors.ts';
+import { isRefused } from '../errors/failure-table.ts';
 import type { SchemaViolationError } from '../schema/schema-set.ts';
 import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import { CALLER, type CallOptions } from '../zookeeper/call.ts';

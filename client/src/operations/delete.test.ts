@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from 'zookeeper-protocol-ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import {
   BadVersionError,
   ConnectionLossError,
@@ -7,9 +8,8 @@ import {
   NoNodeError,
   NotEmptyError,
   OperationTimeoutError,
-} from '../errors.ts';
+} from '../errors/errors.ts';
 import { CuratorFramework } from '../framework/framework.ts';
-import { RetryNTimes } from '../retry.ts';
 import { FakeServer } from './fake-server.fixture.ts';
 
 async function started(...paths: string[]) {

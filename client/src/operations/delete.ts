@@ -1,11 +1,11 @@
 /** delete: removes a znode (Curator's `DeleteBuilder`). */
 
 import { NO_SESSION, type Stat } from 'zookeeper-protocol-ts';
-import { ConnectionLossError, hasCode } from '../errors.ts';
-import { isRefused, isTransient } from '../failure-table.ts';
+import { checkOptions } from '../checks/option-checks.ts';
+import { ConnectionLossError, hasCode } from '../errors/errors.ts';
+import { isRefused, isTransient } from '../errors/failure-table.ts';
 import type { Evidence } from '../resend/evidence.ts';
 import { type Finding, findOut, type LostWrite, NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
-import { checkOptions } from '../usage-warnings.ts';
 import { checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';

@@ -1,7 +1,7 @@
 /** ensurePath: creates what is missing of a path (Curator's `ZKPaths.mkdirs`, `mkdirp` of node-zookeeper-client). */
 
 import { type Acl, CreateMode } from 'zookeeper-protocol-ts';
-import { checkOptions } from '../usage-warnings.ts';
+import { checkOptions } from '../checks/option-checks.ts';
 import { checkAcl, EMPTY } from '../zookeeper/arguments.ts';
 import { aclFor } from './acl-provider.ts';
 import { createPath } from './create-path.ts';

@@ -9,7 +9,7 @@ import {
   Permission,
   type Stat,
 } from 'zookeeper-protocol-ts';
-import { errorFromCode, hasCode, NodeExistsError } from '../errors.ts';
+import { errorFromCode, hasCode, NodeExistsError } from '../errors/errors.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
 import { ANY_VERSION } from '../zookeeper/counters.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';

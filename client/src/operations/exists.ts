@@ -1,5 +1,5 @@
 import { type Acl, parentOf, type Stat, WatcherType } from 'zookeeper-protocol-ts';
-import { checkOptions } from '../usage-warnings.ts';
+import { checkOptions } from '../checks/option-checks.ts';
 import { checkAcl } from '../zookeeper/arguments.ts';
 import { CALLER } from '../zookeeper/call.ts';
 import { aclFor } from './acl-provider.ts';

@@ -38,7 +38,7 @@ import {
   type Xid,
 } from 'zookeeper-protocol-ts';
 import { LEASES_PATH, OFFERS_PATH } from 'zookeeper-protocol-ts/internal';
-import type { Connection, ConnectionHandler, HostAddress, Ports } from '../session/transport.ts';
+import type { Connection, ConnectionHandler, HostAddress, Ports } from '../session/ports.ts';
 import { FakeTree } from './fake-tree.fixture.ts';
 import { VirtualClock } from './virtual-clock.fixture.ts';
 

@@ -12,7 +12,7 @@ import {
   toZxid,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import type { Clock } from '../session/transport.ts';
+import type { Clock } from '../session/ports.ts';
 
 /** Each change replaces the object, so a reply that a test delays keeps its old content. */
 export interface FakeZnode {

@@ -1,7 +1,7 @@
 /** getACL: reads a znode's ACL (Curator's `GetACLBuilder`). */
 
 import type { Acl, Stat } from 'zookeeper-protocol-ts';
-import { checkOptions } from '../usage-warnings.ts';
+import { checkOptions } from '../checks/option-checks.ts';
 import { CALLER } from '../zookeeper/call.ts';
 import { type OperationOptions, operationOptionNames } from './operation-options.ts';
 import type { OperationScope } from './operation-scope.ts';

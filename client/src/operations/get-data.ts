@@ -1,5 +1,5 @@
 import { type Stat, WatcherType } from 'zookeeper-protocol-ts';
-import { checkOptions } from '../usage-warnings.ts';
+import { checkOptions } from '../checks/option-checks.ts';
 import { CALLER } from '../zookeeper/call.ts';
 import { fromStored } from './compression.ts';
 import { operationOptionNames } from './operation-options.ts';

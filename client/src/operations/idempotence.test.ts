@@ -1,8 +1,8 @@
 /** Attempts after a lost answer, and calls that make do with what is there. */
 import { describe, expect, it } from 'vitest';
-import { BadVersionError, NodeExistsError } from '../errors.ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
+import { BadVersionError, NodeExistsError } from '../errors/errors.ts';
 import { CuratorFramework } from '../framework/framework.ts';
-import { RetryNTimes } from '../retry.ts';
 import { FakeServer, type Fate } from './fake-server.fixture.ts';
 
 async function started(...paths: string[]) {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { CreateMode, ErrorCode, EventType } from 'zookeeper-protocol-ts';
-import { InvalidArgumentError, NoAuthError } from '../errors.ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
+import { InvalidArgumentError, NoAuthError } from '../errors/errors.ts';
 import { CuratorFramework } from '../framework/framework.ts';
-import { RetryNTimes } from '../retry.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { FakeServer } from './fake-server.fixture.ts';
 import { Namespace } from './namespace.ts';

@@ -6,8 +6,8 @@
  * components: `/foobar` is not in the namespace `foo` (CURATOR-236).
  */
 
-import { InvalidArgumentError } from '../errors.ts';
-import { getOrCreate } from '../get-or-create.ts';
+import { getOrCreate } from '../collections/get-or-create.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
 import type { Watcher } from '../session/watch-registry.ts';
 import { checkPath } from '../zookeeper/arguments.ts';
 

@@ -1,5 +1,5 @@
+import { type OptionNames, optionNames } from '../checks/option-checks.ts';
 import type { LostWrite } from '../resend/lost-writes.ts';
-import { type OptionNames, optionNames } from '../usage-warnings.ts';
 import type { Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { FATE, type Fate, ONE_ATTEMPT } from './call-fate.ts';

@@ -1,5 +1,5 @@
 import { joinPath, nameOf, parentOf, type Stat } from 'zookeeper-protocol-ts';
-import { hasCode } from '../errors.ts';
+import { hasCode } from '../errors/errors.ts';
 import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import { CALLER, type Caller } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';

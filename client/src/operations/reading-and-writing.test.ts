@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { EventType } from 'zookeeper-protocol-ts';
-import { BadVersionError, NoNodeError } from '../errors.ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
+import { BadVersionError, NoNodeError } from '../errors/errors.ts';
 import { CuratorFramework } from '../framework/framework.ts';
-import { RetryNTimes } from '../retry.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { FakeServer } from './fake-server.fixture.ts';
 

@@ -1,8 +1,8 @@
 /** That every operation asks the schemas, with the user's path, before anything is sent. */
 import { afterEach, describe, expect, it } from 'vitest';
 import { OPEN_ACL } from 'zookeeper-protocol-ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import { CuratorFramework } from '../framework/framework.ts';
-import { RetryNTimes } from '../retry.ts';
 import { watch } from '../rx.ts';
 import { SchemaSet, SchemaViolationError, type SchemaWrite } from '../schema/schema-set.ts';
 import { FakeServer } from './fake-server.fixture.ts';

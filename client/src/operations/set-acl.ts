@@ -1,8 +1,8 @@
 /** setACL: replaces a znode's ACL (Curator's `SetACLBuilder`). */
 
 import { type Acl, OPEN_ACL, type Stat } from 'zookeeper-protocol-ts';
+import { checkOptions } from '../checks/option-checks.ts';
 import { NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
-import { checkOptions } from '../usage-warnings.ts';
 import { checkAcl, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { lookIfLost } from './lost-reply.ts';

@@ -1,10 +1,10 @@
 /** setData: replaces a znode's data (Curator's `SetDataBuilder`). */
 
 import type { Stat } from 'zookeeper-protocol-ts';
-import { hasCode } from '../errors.ts';
+import { checkOptions } from '../checks/option-checks.ts';
+import { hasCode } from '../errors/errors.ts';
 import type { Evidence } from '../resend/evidence.ts';
 import { type Finding, NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
-import { checkOptions } from '../usage-warnings.ts';
 import { checkNewData, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { ANY_VERSION, counterAfter } from '../zookeeper/counters.ts';

@@ -1,8 +1,8 @@
 /** What a transaction hands to the session: every option of the fluent form and of `client.op`. */
 import { describe, expect, it, vi } from 'vitest';
 import { CreateMode, OPEN_ACL, READ_ACL } from 'zookeeper-protocol-ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import { CuratorFramework } from '../framework/framework.ts';
-import { RetryNTimes } from '../retry.ts';
 import { FakeServer } from './fake-server.fixture.ts';
 
 /** A client whose data are compressed by writing them backwards, and what its session was asked to do together. */

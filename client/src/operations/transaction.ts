@@ -4,9 +4,9 @@
  */
 
 import { type Acl, isSequential, parentOf } from 'zookeeper-protocol-ts';
-import { hasCode, InvalidArgumentError } from '../errors.ts';
+import { checkOptions, optionNames } from '../checks/option-checks.ts';
+import { hasCode, InvalidArgumentError } from '../errors/errors.ts';
 import type { Write } from '../resend/lost-writes.ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
 import { checkAcl, checkNewData, checkTtl, checkVersion, toBytes, toOwnBytes } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller, ON_UNANSWERED } from '../zookeeper/call.ts';
 import type { MultiOperation, MultiResult } from '../zookeeper/multi.ts';

@@ -1,6 +1,6 @@
 /** A transaction for recipes, which have to know what became of it. They never guess that, and never count operations. */
 
-import { isZooKeeperError, NoNodeError, type ZooKeeperError } from '../errors.ts';
+import { isZooKeeperError, NoNodeError, type ZooKeeperError } from '../errors/errors.ts';
 import { ANY_VERSION } from '../zookeeper/counters.ts';
 import type { MultiResult } from '../zookeeper/multi.ts';
 import { FATE, newFate } from './call-fate.ts';

@@ -1,5 +1,5 @@
 /** A clock that only the test moves, for the unit tests of the client and the recipes. */
-import type { Clock, Timer } from '../session/transport.ts';
+import type { Clock, Timer } from '../session/ports.ts';
 
 interface Alarm {
   readonly at: number;

@@ -3,7 +3,7 @@
  * `WatcherRemovalManager`). An abandoned watch uses server memory until it fires, which may be never.
  */
 import { EventType, KeeperState, WatcherType } from 'zookeeper-protocol-ts';
-import { getOrCreate } from '../get-or-create.ts';
+import { getOrCreate } from '../collections/get-or-create.ts';
 import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 
 /** One watch, with the server's path and the wrapped watcher that the session received. */

@@ -3,10 +3,10 @@
  */
 
 import { AddWatchMode, WatcherType } from 'zookeeper-protocol-ts';
-import { hasCode, InvalidArgumentError } from '../errors.ts';
-import { onAbort } from '../on-abort.ts';
+import { checkOptions } from '../checks/option-checks.ts';
+import { hasCode, InvalidArgumentError } from '../errors/errors.ts';
+import { onAbort } from '../events/on-abort.ts';
 import type { Watcher } from '../session/watch-registry.ts';
-import { checkOptions } from '../usage-warnings.ts';
 import { checkSignal, checkWatcher } from '../zookeeper/arguments.ts';
 import { CALLER } from '../zookeeper/call.ts';
 import { CallModifiers } from './modifiers.ts';

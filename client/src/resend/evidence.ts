@@ -17,8 +17,8 @@ import {
   type Stat,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import { hasCode } from '../errors.ts';
-import { getOrCreate } from '../get-or-create.ts';
+import { getOrCreate } from '../collections/get-or-create.ts';
+import { hasCode } from '../errors/errors.ts';
 import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import { toBytes } from '../zookeeper/arguments.ts';
 import { ANY_VERSION, compareCounters, counterAfter } from '../zookeeper/counters.ts';

@@ -7,9 +7,10 @@
  * - No call of the client is sent until all lost writes are looked up. It would blur their traces, and overtake those that
  *   are sent again.
  */
-import { ConnectionLossError } from '../errors.ts';
-import { isOutage } from '../failure-table.ts';
-import { getOrCreate } from '../get-or-create.ts';
+
+import { getOrCreate } from '../collections/get-or-create.ts';
+import { ConnectionLossError } from '../errors/errors.ts';
+import { isOutage } from '../errors/failure-table.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { Evidence, type Loss } from './evidence.ts';
 

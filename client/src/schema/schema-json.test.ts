@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CreateMode, OPEN_ACL } from 'zookeeper-protocol-ts';
-import { InvalidArgumentError } from '../errors.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
 import { schemaSetFromJson } from './schema-json.ts';
 import { SchemaViolationError } from './schema-set.ts';
 

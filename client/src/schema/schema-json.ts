@@ -8,8 +8,9 @@
  *
  * Other keys are ignored, as in Curator. For YAML, parse it first and pass the result.
  */
-import { InvalidArgumentError } from '../errors.ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+
+import { checkOptions, optionNames } from '../checks/option-checks.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
 import { type Allowance, type Schema, SchemaSet } from './schema-set.ts';
 
 export interface SchemaJsonOptions {

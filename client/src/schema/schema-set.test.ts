@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CreateMode, OPEN_ACL } from 'zookeeper-protocol-ts';
-import { InvalidArgumentError } from '../errors.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
 import { recipeParentSchema, recipeSchema, type Schema, SchemaSet, SchemaViolationError } from './schema-set.ts';
 
 const write = (path: string, data = '') => ({ path, data: Buffer.from(data), acl: OPEN_ACL });

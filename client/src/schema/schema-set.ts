@@ -15,8 +15,8 @@ import {
   validatePath,
 } from 'zookeeper-protocol-ts';
 import { shareClasses } from 'zookeeper-protocol-ts/internal';
-import { InvalidArgumentError, ZooKeeperError } from '../errors.ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
+import { checkOptions, optionNames } from '../checks/option-checks.ts';
+import { InvalidArgumentError, ZooKeeperError } from '../errors/errors.ts';
 
 /** Whether a property is allowed, required or forbidden. */
 export type Allowance = 'can' | 'must' | 'cannot';

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
-import { InvalidConnectStringError } from '../errors.ts';
+import { InvalidConnectStringError } from '../errors/errors.ts';
 import { hostName, isStartOfPath, parseConnectString, pinConnectString } from './connect-string.ts';
 
 test.each([

@@ -6,9 +6,9 @@
 import { type InvalidPathError, validatePath } from 'zookeeper-protocol-ts';
 import { isFolder, splitFolderString, toFolderPath, toFolderString } from 'zookeeper-protocol-ts/folder/internal';
 import { toError } from 'zookeeper-protocol-ts/internal';
-import { InvalidConnectStringError } from '../errors.ts';
-import { nameOfKind } from '../usage-warnings.ts';
-import type { HostAddress } from './transport.ts';
+import { nameOfKind } from '../checks/option-checks.ts';
+import { InvalidConnectStringError } from '../errors/errors.ts';
+import type { HostAddress } from './ports.ts';
 
 export const DEFAULT_PORT = 2181;
 

@@ -10,11 +10,11 @@ import {
   type Xid,
 } from 'zookeeper-protocol-ts';
 import { type SaslClientMechanism, SaslLogin } from 'zookeeper-protocol-ts/internal';
-import { AuthFailedError } from '../errors.ts';
+import { AuthFailedError } from '../errors/errors.ts';
 import { hostName } from './connect-string.ts';
+import type { Connection, HostAddress } from './ports.ts';
 import type { RequestWriter } from './request/request-writer.ts';
 import type { Credential } from './request/session-request.ts';
-import type { Connection, HostAddress } from './transport.ts';
 
 export type Identity = Pick<Credential, 'scheme' | 'auth'>;
 

@@ -6,8 +6,8 @@
  * continuations, so that it cannot overtake the reply. A reply that follows an event need not wait, because listeners
  * run synchronously.
  */
-import { ITEM_BYTES, UNDELIVERED_BYTES_MAX } from '../limits.ts';
-import type { Clock } from './transport.ts';
+import { ITEM_BYTES, UNDELIVERED_BYTES_MAX } from '../checks/memory-limits.ts';
+import type { Clock } from './ports.ts';
 
 interface Delivery {
   readonly kind: 'answer' | 'event';

@@ -4,7 +4,7 @@
  * belong to a server without a quorum.
  */
 import { isError } from 'zookeeper-protocol-ts/internal';
-import { hasCode, TlsError } from '../errors.ts';
+import { hasCode, TlsError } from '../errors/errors.ts';
 import { ADVICE_FOR_PATH, isStartOfPath } from './connect-string.ts';
 import {
   type Clock,
@@ -13,7 +13,7 @@ import {
   type HostAddress,
   INNERMOST,
   type Transport,
-} from './transport.ts';
+} from './ports.ts';
 
 export interface DialHandler extends ConnectionHandler {
   /**

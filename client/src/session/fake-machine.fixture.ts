@@ -20,7 +20,7 @@ import {
   toZxid,
   watcherEvent,
 } from 'zookeeper-protocol-ts';
-import type { Clock, Connection, ConnectionHandler, HostAddress, Ports, Timer, Transport } from './transport.ts';
+import type { Clock, Connection, ConnectionHandler, HostAddress, Ports, Timer, Transport } from './ports.ts';
 
 interface FakeTimer extends Timer {
   readonly due: number;

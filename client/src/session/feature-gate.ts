@@ -3,9 +3,9 @@
  * asks whether the ensemble is Keeper. That costs ZooKeeper one read, and Keeper two. No chroot applies.
  */
 import { ErrorCode, OpCode, operations } from 'zookeeper-protocol-ts';
-import { errorFromCode, type UnimplementedError } from '../errors.ts';
-import { lackOf, OPTIONAL_OPERATIONS } from '../features/optional-operations.ts';
-import type { Product, ServerFeatures } from '../features/server-features.ts';
+import { errorFromCode, type UnimplementedError } from '../errors/errors.ts';
+import { lackOf, OPTIONAL_OPERATIONS } from './features/optional-operations.ts';
+import type { Product, ServerFeatures } from './features/server-features.ts';
 import type { SessionRequest } from './request/session-request.ts';
 
 /** These say nothing about the znode. */

@@ -11,10 +11,10 @@ import {
   SpecialXid,
   ZERO_ZXID,
 } from 'zookeeper-protocol-ts';
+import type { Connection } from './ports.ts';
 import { toCloseRequest } from './request/own-requests.ts';
 import type { RequestWriter } from './request/request-writer.ts';
 import type { SessionKey } from './session-options.ts';
-import type { Connection } from './transport.ts';
 
 /** `readOnly`: this server has no quorum, and can't close a session. */
 export type ClosingProgress = 'joined' | 'waiting' | 'closed' | 'readOnly';

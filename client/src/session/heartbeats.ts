@@ -6,7 +6,7 @@
  * - It is a `sync` only if the server is known to bear that. Otherwise it is a check, which the servers log.
  */
 import { ErrorCode, type JuteReader, OpCode, operations } from 'zookeeper-protocol-ts';
-import { errorFromCode } from '../errors.ts';
+import { errorFromCode } from '../errors/errors.ts';
 import { type CheckedZnode, SYSTEM_PATH } from './checked-znode.ts';
 import type { Lease } from './lease.ts';
 import type { LeaseProof } from './lease-proof.ts';

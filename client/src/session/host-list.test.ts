@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HostList } from './host-list.ts';
-import type { HostAddress } from './transport.ts';
+import type { HostAddress } from './ports.ts';
 
 const host = (name: string): HostAddress => ({ host: name, port: 2181 });
 const hosts = (...names: string[]): HostAddress[] => names.map(host);

@@ -14,7 +14,7 @@
  * This class has no clock. The session handles the pauses.
  */
 import { hostName } from './connect-string.ts';
-import type { HostAddress } from './transport.ts';
+import type { HostAddress } from './ports.ts';
 
 /** The state of a moving client: the untried hosts, and the probability of choosing an old one. */
 interface Move {

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import { CuratorFramework } from '../framework/framework.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryNTimes } from '../retry.ts';
+import { systemClock } from '../transport/tcp-transport.ts';
 import { LeaseClock } from './lease-clock.ts';
-import { systemClock } from './tcp-transport.ts';
 
 const TIMEOUT_MS = 30_000;
 

@@ -5,7 +5,7 @@
  * A sleep can't be told from a forward step of the wall clock, so both count. A step shortens the lease by its own
  * length, and only until the next request is answered. A backward step counts for nothing.
  */
-import type { Clock } from './transport.ts';
+import type { Clock } from './ports.ts';
 
 /** A smaller difference between the clocks comes from rounding, or from the moment between reading them. */
 const STEP_MS_MIN = 50;

@@ -4,7 +4,7 @@
  */
 import { ErrorCode, EventType, OpCode, operations, type WatcherEvent } from 'zookeeper-protocol-ts';
 import { LEASES_PATH } from 'zookeeper-protocol-ts/internal';
-import { errorFromCode } from '../errors.ts';
+import { errorFromCode } from '../errors/errors.ts';
 import type { SessionRequest } from './request/session-request.ts';
 
 export type PromiseState = 'unasked' | 'asked' | 'made' | 'missing';

@@ -8,12 +8,12 @@
  *
  * Requests are timed by {@link Lease.now}, which counts the machine's sleep. The ends are times of the monotonic clock.
  */
-import type { ConnectionStateErrorPolicy } from '../connection-state.ts';
-import type { ServerFeatures } from '../features/server-features.ts';
+import type { ConnectionStateErrorPolicy } from './connection-state.ts';
+import type { ServerFeatures } from './features/server-features.ts';
 import { LeaseClock } from './lease-clock.ts';
 import type { LeasePromise } from './lease-promise.ts';
+import type { Clock } from './ports.ts';
 import { readTimeoutMs } from './timing/reconnect-and-ping-timing.ts';
-import type { Clock } from './transport.ts';
 
 /** What the ownerships of a session rely on. */
 export interface LeaseTerms {

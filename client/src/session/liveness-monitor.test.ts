@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { ErrorCode, OpCode, operations } from 'zookeeper-protocol-ts';
-import { type Product, ServerFeatures } from '../features/server-features.ts';
 import { FakeMachine, notified, replied, repliedWith } from './fake-machine.fixture.ts';
+import { type Product, ServerFeatures } from './features/server-features.ts';
 import { Session } from './session.ts';
 import { DEAF, type SessionOptions } from './session-options.ts';
 

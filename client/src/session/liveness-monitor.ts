@@ -10,19 +10,19 @@
  * - A session that owns nothing, and asks for nothing to own, only pings.
  */
 import { ErrorCode, OpCode, requestKindOf, type Zxid } from 'zookeeper-protocol-ts';
-import { SENT_BYTES_MAX } from '../limits.ts';
+import { SENT_BYTES_MAX } from '../checks/memory-limits.ts';
 import type { CheckedZnode } from './checked-znode.ts';
 import { hostName } from './connect-string.ts';
 import { Heartbeats, type Holdings } from './heartbeats.ts';
 import type { Lease } from './lease.ts';
 import { LeaseProof } from './lease-proof.ts';
+import type { Clock, HostAddress } from './ports.ts';
 import type { InFlight, SessionRequest } from './request/session-request.ts';
 import { HAS_QUORUM, type Search, type ServerProbe, takesClients } from './server-probe.ts';
 import type { ServerVersion } from './server-version.ts';
 import type { Patience } from './timing/patience.ts';
 import { graceAfterStallMs, pingAfterMs, readTimeoutMs, STALL_MS_MIN } from './timing/reconnect-and-ping-timing.ts';
 import { SendWindow } from './timing/send-window.ts';
-import type { Clock, HostAddress } from './transport.ts';
 
 /** Of the session timeout. With less grace, work could start only to be aborted before the next proof. */
 const READY_GRACE_SHARE = 1 / 5;

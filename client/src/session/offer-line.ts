@@ -16,7 +16,7 @@ import {
   type Wish,
   wishRecord,
 } from 'zookeeper-protocol-ts/internal';
-import { errorFromCode } from '../errors.ts';
+import { errorFromCode } from '../errors/errors.ts';
 import type { SessionRequest } from './request/session-request.ts';
 
 /** Its calls do nothing once it has ended. */

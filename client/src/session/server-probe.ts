@@ -5,8 +5,8 @@
  */
 import { PASSWORD_BYTES, toSessionId, type Zxid } from 'zookeeper-protocol-ts';
 import type { Dialer } from './dialer.ts';
+import type { Clock, Connection, HostAddress, Timer } from './ports.ts';
 import { RequestWriter } from './request/request-writer.ts';
-import type { Clock, Connection, HostAddress, Timer } from './transport.ts';
 
 /** The pause before a host is asked. It doubles each time. */
 const INTERVAL_MS_MIN = 100;

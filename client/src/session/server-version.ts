@@ -5,7 +5,7 @@
  * No reply names a version, so this sends `srvr` on a connection of its own. Apache answers that whatever its whitelist
  * says. The answer is not kept for later connections, because an upgrade restarts the server.
  */
-import type { Connection, ConnectionHandler } from './transport.ts';
+import type { Connection, ConnectionHandler } from './ports.ts';
 
 /** Enough for the start of the first line, as in `Zookeeper version: 3.9.3-c26634f…`. */
 const ANSWER_CHARACTERS = 32;

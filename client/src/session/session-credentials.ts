@@ -1,5 +1,5 @@
-import { InvalidArgumentError } from '../errors.ts';
-import { CREDENTIALS_BYTES_MAX, ITEM_BYTES } from '../limits.ts';
+import { CREDENTIALS_BYTES_MAX, ITEM_BYTES } from '../checks/memory-limits.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
 import type { Credential } from './request/session-request.ts';
 
 const bytesOfCredential = ({ scheme, auth }: Credential): number => ITEM_BYTES + scheme.length + auth.length;

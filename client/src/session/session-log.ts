@@ -1,7 +1,7 @@
 /** A session's log lines: one line when an outage begins, with its reason, and one when it ends. */
 import { KeeperState, keeperStateName, type SessionId, toHex } from 'zookeeper-protocol-ts';
-import { toReasons } from '../errors.ts';
-import { describeError, type Logger, type LogLevel, log } from '../logger.ts';
+import { toReasons } from '../errors/errors.ts';
+import { describeError, type Logger, type LogLevel, log } from '../telemetry/logger.ts';
 
 /** The session, as it is after the change. */
 interface LoggedSession {

@@ -1,11 +1,11 @@
 /** The options and callbacks of a session. */
 import type { KeeperState, SessionId, SetWatches2Request, WatcherEvent, Zxid } from 'zookeeper-protocol-ts';
 import type { SaslClientMechanism } from 'zookeeper-protocol-ts/internal';
-import type { ServerFeatures } from '../features/server-features.ts';
 import type { Login } from './connection-login.ts';
+import type { ServerFeatures } from './features/server-features.ts';
 import type { LeaseTerms } from './lease.ts';
+import type { Connection, HostAddress, Ports, Transport } from './ports.ts';
 import type { Backoff } from './timing/reconnect-and-ping-timing.ts';
-import type { Connection, HostAddress, Ports, Transport } from './transport.ts';
 
 /** Callbacks to the owner of the session. */
 export interface SessionHandler {

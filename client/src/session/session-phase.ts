@@ -3,10 +3,10 @@
 import type { ConnectionLogin } from './connection-login.ts';
 import type { FormerSessionClosing } from './former-session.ts';
 import type { LivenessMonitor } from './liveness-monitor.ts';
+import type { Connection, HostAddress } from './ports.ts';
 import type { ByteQueue } from './request/byte-queue.ts';
 import type { ReplyReader } from './request/reply-reader.ts';
 import type { Credential, EndReason, InFlight } from './request/session-request.ts';
-import type { Connection, HostAddress } from './transport.ts';
 
 /** A stream to one host, and what has arrived of its next reply. */
 export interface Link {

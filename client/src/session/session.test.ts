@@ -22,7 +22,7 @@ import {
   MarshallingFailedError,
   SessionExpiredError,
   type ZooKeeperError,
-} from '../errors.ts';
+} from '../errors/errors.ts';
 import {
   accepted,
   FakeMachine,

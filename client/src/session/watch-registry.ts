@@ -18,7 +18,7 @@ import {
   WatcherType,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import { ChurnMap } from '../churn-map.ts';
+import { ChurnMap } from '../collections/churn-map.ts';
 
 /** The event that a watcher receives. */
 export interface WatchedEvent {

@@ -1,9 +1,9 @@
 /** How often watchers of reads are called: by programs that read again in each call, as most do that come from other clients. */
 import { afterEach, describe, expect, it } from 'vitest';
 import { EventType, eventTypeName } from 'zookeeper-protocol-ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import { CuratorFramework } from '../framework/framework.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryNTimes } from '../retry.ts';
 import type { WatchedEvent } from './watch-registry.ts';
 
 const opened: { client: CuratorFramework; server: FakeServer }[] = [];

@@ -1,6 +1,6 @@
 /** How the client's timers let a `TestingClock` skip idle time. With any other clock, nothing here has an effect. */
 import { TEST_TIME, type TestTime, testTimeOf } from 'zookeeper-protocol-ts/internal';
-import { type Clock, startLimit, type Timer } from '../session/transport.ts';
+import { type Clock, startLimit, type Timer } from '../session/ports.ts';
 
 /** How far `clock` is ahead of its {@link keepAliveClock}. */
 export const skippedMsOf = (clock: Clock): number => testTimeOf(clock)?.skippedMs ?? 0;

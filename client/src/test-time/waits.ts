@@ -1,6 +1,6 @@
 /** Tells a `TestingClock` which of a program's code runs, and what it waits for. With any other clock, this does nothing. */
 import { type TimedHandler, testTimeOf } from 'zookeeper-protocol-ts/internal';
-import type { Clock } from '../session/transport.ts';
+import type { Clock } from '../session/ports.ts';
 
 /** Calls the program's code for a job, a message or a tick. */
 export function callHandler<T>(clock: Clock, call: () => T, toHandler: () => TimedHandler): T | Promise<Awaited<T>> {

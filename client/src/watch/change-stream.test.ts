@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ClientClosedError } from '../errors.ts';
+import { ClientClosedError } from '../errors/errors.ts';
 import { inWords, started } from './watch-stream.fixture.ts';
 
 describe('an async iterator', () => {

@@ -4,7 +4,7 @@
  * Invariants: calls of `next()` settle in order, even when the stream ends. However the stream ends, it removes its
  * watch and its abort listener.
  */
-import { onAbort } from '../on-abort.ts';
+import { onAbort } from '../events/on-abort.ts';
 import { checkSignal } from '../zookeeper/arguments.ts';
 import { type Entries, EntriesView } from './entries-view.ts';
 import { checkSelector, type TreeSelector, TreeView } from './tree-view.ts';

@@ -8,7 +8,7 @@
  */
 
 import { nameOf } from 'zookeeper-protocol-ts';
-import type { Clock } from '../session/transport.ts';
+import type { Clock } from '../session/ports.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { Moments } from './moments.ts';
 import { type TreeSelector, TreeView } from './tree-view.ts';

@@ -4,8 +4,9 @@
  * What must always hold: the first state gives a value or an error, so that no program waits for ever while it starts.
  * After that, bad data is reported and gives nothing, so that the last good value stays in effect.
  */
-import { type DeserializationError, toDeserializationError } from '../deserialization-error.ts';
-import { hasCode } from '../errors.ts';
+
+import { hasCode } from '../errors/errors.ts';
+import { type DeserializationError, toDeserializationError } from './deserialization-error.ts';
 import type { Znode } from './znode.ts';
 
 export class LiveValue<T> {

@@ -3,11 +3,11 @@
  * ends.
  */
 import { defer, filter, map, Observable } from 'rxjs';
-import { outsideLocks } from '../async-scopes.ts';
-import type { ConnectionState } from '../connection-state.ts';
-import { ClientClosedError, InvalidArgumentError } from '../errors.ts';
-import { onAbort } from '../on-abort.ts';
-import { checkOptions, nameOfKind, optionNames } from '../usage-warnings.ts';
+import { checkOptions, nameOfKind, optionNames } from '../checks/option-checks.ts';
+import { ClientClosedError, InvalidArgumentError } from '../errors/errors.ts';
+import { outsideLocks } from '../events/async-scopes.ts';
+import { onAbort } from '../events/on-abort.ts';
+import type { ConnectionState } from '../session/connection-state.ts';
 import type { WatchStreamOptions } from './change-stream.ts';
 import { type Entries, EntriesView } from './entries-view.ts';
 import { LiveValue } from './live-value.ts';

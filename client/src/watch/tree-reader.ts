@@ -12,8 +12,8 @@
 import { OpCode, type Stat } from 'zookeeper-protocol-ts';
 import { NO_ROOM } from 'zookeeper-protocol-ts/internal';
 import type { FrameLimits } from '../connection/frame-limits.ts';
-import { hasCode, type NoAuthError } from '../errors.ts';
-import { isTransient } from '../failure-table.ts';
+import { hasCode, type NoAuthError } from '../errors/errors.ts';
+import { isTransient } from '../errors/failure-table.ts';
 import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import { type MultiReadOperation, type MultiReadResult, REPLY_LIMIT } from '../zookeeper/multi.ts';
 import { type ReadPass, readUnlessMissing } from './watch-view.ts';

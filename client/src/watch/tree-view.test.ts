@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode, EventType, KeeperState } from 'zookeeper-protocol-ts';
-import { NoAuthError, NoNodeError } from '../errors.ts';
-import { ITEM_BYTES, STALE_PATHS_BYTES_MAX } from '../limits.ts';
+import { ITEM_BYTES, STALE_PATHS_BYTES_MAX } from '../checks/memory-limits.ts';
+import { NoAuthError, NoNodeError } from '../errors/errors.ts';
 import type { FakeServer } from '../operations/fake-server.fixture.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import type { WatchStreamOptions } from './change-stream.ts';

@@ -1,8 +1,9 @@
 /** For the tests of watch streams: a client on a server in memory, and changes in a few words. */
+
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import { CuratorFramework } from '../framework/framework.ts';
-import type { Logger } from '../logger.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryNTimes } from '../retry.ts';
+import type { Logger } from '../telemetry/logger.ts';
 import type { ChildrenChange, TreeChange } from './znode-change.ts';
 
 const SESSION_TIMEOUT_MS = 9000;

@@ -6,9 +6,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ErrorCode, NO_SESSION, nameOf, parentOf } from 'zookeeper-protocol-ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import { CuratorFramework } from '../framework/framework.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryNTimes } from '../retry.ts';
 import { watch } from '../rx.ts';
 import type { Znode } from './znode.ts';
 import type { ChildrenChange, ExistenceChange, TreeChange, ZnodeChange } from './znode-change.ts';

@@ -2,11 +2,11 @@ import { gzipSync } from 'node:zlib';
 import { lastValueFrom, toArray } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { ErrorCode } from 'zookeeper-protocol-ts';
+import { RetryNTimes } from '../connection/retry-policies.ts';
 import { SessionFailedError } from '../connection/with-session.ts';
-import { InvalidArgumentError, NoAuthError } from '../errors.ts';
+import { InvalidArgumentError, NoAuthError } from '../errors/errors.ts';
 import { CuratorFramework } from '../framework/framework.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
-import { RetryNTimes } from '../retry.ts';
 import { states, watch } from '../rx.ts';
 import { build, inWords, inWordsOfChildren, listen, started } from './watch-stream.fixture.ts';
 

@@ -1,6 +1,6 @@
 /** The state that a watch subscription keeps, and how it is read. */
 import type { Stat } from 'zookeeper-protocol-ts';
-import { hasCode } from '../errors.ts';
+import { hasCode } from '../errors/errors.ts';
 import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 

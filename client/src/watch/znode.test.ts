@@ -1,7 +1,7 @@
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { toZxid } from 'zookeeper-protocol-ts';
-import { InvalidArgumentError } from '../errors.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
 import { watch } from '../rx.ts';
 import { started } from './watch-stream.fixture.ts';
 import { Znode } from './znode.ts';

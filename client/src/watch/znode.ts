@@ -1,8 +1,8 @@
 /** A znode as a value. Watch streams emit it, and tests can build one without a server. */
 import { NO_SESSION, type Stat, toZxid } from 'zookeeper-protocol-ts';
 import { shareClasses, toJson, withJson } from 'zookeeper-protocol-ts/internal';
-import { InvalidArgumentError } from '../errors.ts';
-import { checkOptions, nameOfKind } from '../usage-warnings.ts';
+import { checkOptions, nameOfKind } from '../checks/option-checks.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
 import { checkPath } from '../zookeeper/arguments.ts';
 
 /** A znode in logs. */

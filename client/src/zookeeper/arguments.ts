@@ -16,9 +16,9 @@ import {
   validatePath,
   WatcherType,
 } from 'zookeeper-protocol-ts';
-import { InvalidArgumentError } from '../errors.ts';
-import type { ZookeeperCompatibility } from '../features/server-features.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
 import type { Chroot } from '../session/chroot.ts';
+import type { ZookeeperCompatibility } from '../session/features/server-features.ts';
 import type { Creator } from '../session/request/session-request.ts';
 import type { Watcher } from '../session/watch-registry.ts';
 import { CREATOR } from './ephemeral-writes.ts';

@@ -3,9 +3,9 @@
  * which the user's paths do not show.
  */
 import { ErrorCode, OpCode, parentOf } from 'zookeeper-protocol-ts';
-import { errorFromCode, NoNodeError, type ZooKeeperError } from '../errors.ts';
-import { lackOf } from '../features/optional-operations.ts';
+import { errorFromCode, NoNodeError, type ZooKeeperError } from '../errors/errors.ts';
 import type { Chroot } from '../session/chroot.ts';
+import { lackOf } from '../session/features/optional-operations.ts';
 
 interface RefusedCreate {
   readonly path: string;

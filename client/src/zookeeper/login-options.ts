@@ -6,11 +6,11 @@ import {
   type SaslCredentials,
   toClientMechanism,
 } from 'zookeeper-protocol-ts/internal';
-import { askingTransport, type Renewable } from '../asking-transport.ts';
-import { InvalidArgumentError } from '../errors.ts';
+import { checkOptions } from '../checks/option-checks.ts';
+import { InvalidArgumentError } from '../errors/errors.ts';
 import type { Identity, Login } from '../session/connection-login.ts';
-import type { Transport } from '../session/transport.ts';
-import { checkOptions } from '../usage-warnings.ts';
+import type { Transport } from '../session/ports.ts';
+import { askingTransport, type Renewable } from '../transport/asking-transport.ts';
 import type { Report } from './report-option.ts';
 
 const OPTIONS = new Set(['mechanism', 'username', 'password', 'provider', 'login', 'serverPrincipal']);

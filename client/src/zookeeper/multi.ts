@@ -8,7 +8,7 @@ import {
   type MultiResult as WireResult,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import { errorFromCode, InvalidArgumentError, MarshallingFailedError, type ZooKeeperError } from '../errors.ts';
+import { errorFromCode, InvalidArgumentError, MarshallingFailedError, type ZooKeeperError } from '../errors/errors.ts';
 import type { Chroot } from '../session/chroot.ts';
 import { type CreateOptions, checkNewData, checkPath, checkVersion, toWireCreate, type Wiring } from './arguments.ts';
 import { createRefusal } from './create-refusal.ts';

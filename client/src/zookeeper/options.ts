@@ -1,7 +1,7 @@
 /** The options of the operations of `ZooKeeper`, and their names: callers in JavaScript may give others. */
 import { OpCode, opCodeName, type WatcherType } from 'zookeeper-protocol-ts';
+import { checkOptions, optionNames } from '../checks/option-checks.ts';
 import type { Watcher } from '../session/watch-registry.ts';
-import { checkOptions, optionNames } from '../usage-warnings.ts';
 import type { CreateOptions, ReconfigOptions } from './arguments.ts';
 import type { CallOptions } from './call.ts';
 

@@ -1,9 +1,9 @@
 /** Where a session reports what the program's listeners and watchers throw. */
 
-import { publishCaught } from '../channels/story-channels.ts';
 import { callListener, logFailure } from '../events/event-source.ts';
-import type { Origin } from '../failure-line.ts';
-import type { Logger } from '../logger.ts';
+import type { Origin } from '../telemetry/failure-line.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import { publishCaught } from '../telemetry/story-channels.ts';
 
 /** The key of an option that only `CuratorFramework` sets. It replaces `onListenerError`, and also learns what has failed. */
 export const REPORT: unique symbol = Symbol('report');

@@ -6,8 +6,8 @@
  * fires or one of its reads settles, the server is asked to drop what it can, until nothing is left.
  */
 import { WatcherType } from 'zookeeper-protocol-ts';
-import { ChurnMap } from '../churn-map.ts';
-import { hasCode } from '../errors.ts';
+import { ChurnMap } from '../collections/churn-map.ts';
+import { hasCode } from '../errors/errors.ts';
 import type { WatchRegistry } from '../session/watch-registry.ts';
 import type { CallOptions } from './call.ts';
 

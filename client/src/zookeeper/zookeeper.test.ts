@@ -25,8 +25,7 @@ import {
   NoNodeError,
   OperationTimeoutError,
   SessionExpiredError,
-} from '../errors.ts';
-import { FEATURES, ServerFeatures } from '../features/server-features.ts';
+} from '../errors/errors.ts';
 import {
   accepted,
   FakeMachine,
@@ -36,6 +35,7 @@ import {
   repliedWith,
   SESSION_ID,
 } from '../session/fake-machine.fixture.ts';
+import { FEATURES, ServerFeatures } from '../session/features/server-features.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { ZooKeeper, type ZooKeeperOptions } from './zookeeper.ts';
 

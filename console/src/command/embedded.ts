@@ -1,7 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Connection, ConnectionHandler, Transport } from 'zookeeper-client-ts';
-import { systemPorts } from 'zookeeper-client-ts/internal';
-import { hostName } from 'zookeeper-client-ts/tools';
+import { hostName, systemPorts } from 'zookeeper-client-ts/internal';
 import { WebConsole } from '../http/web-console.ts';
 import { checkRoots, readPassword } from './settings.ts';
 

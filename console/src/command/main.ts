@@ -1,7 +1,7 @@
 /** The `zkconsole` command. A failure prints one line; the exit code is 2 for a wrong invocation, and otherwise 1. */
 import { spawn } from 'node:child_process';
 import { parseArgs } from 'node:util';
-import { keepPrivate, readClientConfiguration, VERSION } from 'zookeeper-client-ts/tools';
+import { keepPrivate, VERSION } from 'zookeeper-client-ts/internal';
 import { messageOf } from '../wording.ts';
 import { readPassword, readPemFile, SettingError } from './settings.ts';
 import { type ConsoleOptions, type RunningConsole, startConsole } from './start-console.ts';
@@ -52,8 +52,18 @@ const parse = (args: string[]) =>
     },
   });
 
+/** Reads the Java client's properties. `zkcli` has the code, and stands on this package. */
+type ReadClientConfiguration = (
+  file: string | undefined,
+  env: NodeJS.ProcessEnv,
+  warn: (line: string) => void,
+) => Promise<Pick<ConsoleOptions['ensembles'][number], 'tls' | 'sasl' | 'frameBytesMax'>>;
+
 /** Serves until the process is asked to end. @returns the exit code */
-export async function main(words: readonly string[]): Promise<number> {
+export async function main(
+  words: readonly string[],
+  readClientConfiguration: ReadClientConfiguration,
+): Promise<number> {
   try {
     const parsed = parse([...words]);
     const { help, version, 'no-open': staysClosed } = parsed.values;
@@ -61,7 +71,7 @@ export async function main(words: readonly string[]): Promise<number> {
       console.log(help ? USAGE : `zkconsole ${VERSION}`);
       return 0;
     }
-    const options = await toOptions(parsed);
+    const options = await toOptions(parsed, readClientConfiguration);
     const running = await start(options);
     const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
     // The output may be a file, and gets the token.
@@ -78,7 +88,10 @@ export async function main(words: readonly string[]): Promise<number> {
   }
 }
 
-async function toOptions({ values, positionals }: ReturnType<typeof parse>): Promise<ConsoleOptions> {
+async function toOptions(
+  { values, positionals }: ReturnType<typeof parse>,
+  readClientConfiguration: ReadClientConfiguration,
+): Promise<ConsoleOptions> {
   const { port, 'tls-cert': cert, 'tls-key': key } = values;
   if (port !== undefined && !(/^\d+$/.test(port) && Number(port) <= 65_535))
     throw new SettingError(`--port: "${port}" is not a port`);

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { decodeText, isMisread, NOT_UTF8 } from 'zookeeper-client-ts/tools';
+import { decodeText, isMisread, NOT_UTF8 } from 'zookeeper-client-ts/internal';
 import { problemOfPath } from '../fields.ts';
 import { messageOf } from '../wording.ts';
 

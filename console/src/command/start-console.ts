@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import { hostname } from 'node:os';
-import { hostName, parseConnectString } from 'zookeeper-client-ts/tools';
+import { hostName, parseConnectString } from 'zookeeper-client-ts/internal';
 import type { EnsembleOptions } from '../ensemble/link.ts';
 import { isLoopback } from '../http/admission.ts';
 import { WebConsole } from '../http/web-console.ts';

@@ -2,7 +2,7 @@
  * Compares the members with those that serve. The console's view may be narrower than the leader's: a firewall, TLS or a line
  * without a client port can hide a healthy member. So the leader's count decides where the console has it.
  */
-import { hostName } from 'zookeeper-client-ts/tools';
+import { hostName } from 'zookeeper-client-ts/internal';
 import type { Problem, ServerStatus } from '../api.ts';
 import { capitalized } from '../wording.ts';
 import type { ListedMember } from './listed-members.ts';

@@ -11,8 +11,7 @@ import {
   type Transport,
   type ZooKeeper,
 } from 'zookeeper-client-ts';
-import { debugLogger, systemPorts } from 'zookeeper-client-ts/internal';
-import { parseConnectString, withTls } from 'zookeeper-client-ts/tools';
+import { debugLogger, parseConnectString, systemPorts, withTls } from 'zookeeper-client-ts/internal';
 import { Refusal } from '../refusal.ts';
 import { messageOf } from '../wording.ts';
 import { membersIn } from './listed-members.ts';

@@ -2,8 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
 import type { HostAddress } from 'zookeeper-client-ts';
-import { isFolder } from 'zookeeper-client-ts/internal';
-import { parseConnectString, toHostList } from 'zookeeper-client-ts/tools';
+import { isFolder, parseConnectString, toHostList } from 'zookeeper-client-ts/internal';
 
 export interface ListedMember {
   readonly id: string;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HostAddress, Transport } from 'zookeeper-client-ts';
-import { hostName } from 'zookeeper-client-ts/tools';
+import { hostName } from 'zookeeper-client-ts/internal';
 import type { EnsembleStatus, Problem, ServerStatus } from '../api.ts';
 import { messageOf } from '../wording.ts';
 import { isSilent } from './census.ts';

@@ -21,7 +21,7 @@ const placeOf = (frame: string): string => /\((.*)\)$/.exec(frame)?.[1] ?? frame
 
 /** The package may be linked, and then it is not below `node_modules`. */
 const OWN_FOLDER = placeOf(framesAbove(framesAbove)[0] ?? '').replace(/(guest[\\/])?[^\\/]*$/, '');
-/** With source maps, a frame of ours names either the joined file or its source, such as `client/src/errors.ts`. */
+/** With source maps, a frame of ours names either the joined file or its source, such as `client/src/errors/errors.ts`. */
 const PACKAGE_FOLDER = /^(?:file:\/\/)?(.*[\\/])(?:simulator.src|dist|dist.commonjs).$/.exec(OWN_FOLDER)?.[1];
 
 const isOwn = (frame: string): boolean =>

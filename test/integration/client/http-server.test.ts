@@ -5,7 +5,7 @@ import { connect as connect2, createServer as createServer2 } from 'node:http2';
 import { connect, createServer as createTcpServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { followRequests, isHttpServer } from '../../../client/src/framework/http-server.ts';
+import { followRequests, isHttpServer } from '../../../client/src/shutdown/http-server.ts';
 
 async function start(server) {
   expect(isHttpServer(server)).toBe(true);

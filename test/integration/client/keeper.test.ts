@@ -4,7 +4,7 @@ import { CreateMode, connect, ZooKeeper } from 'zookeeper-client-ts';
 import { systemPorts } from 'zookeeper-client-ts/internal';
 import { OpCode } from 'zookeeper-protocol-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
-import { OPTIONAL_OPERATIONS } from '../../../client/src/features/optional-operations.ts';
+import { OPTIONAL_OPERATIONS } from '../../../client/src/session/features/optional-operations.ts';
 import { TcpProxy } from '../../support/client/tcp-proxy.fixture.ts';
 import { KEEPER_PROFILES } from '../../support/keeper/keeper-profiles.ts';
 import { startKeeperRelay } from '../../support/keeper/keeper-relay.fixture.ts';

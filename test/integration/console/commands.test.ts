@@ -11,6 +11,7 @@ import { connect, Permission } from 'zookeeper-client-ts';
 import { EmbeddedConsole, main } from 'zookeeper-console-ts';
 import { type HttpHandler, ZooKeeperServer } from 'zookeeper-server-ts';
 import { createCertificateAuthority, TestingServer } from 'zookeeper-server-ts/testing';
+import { readClientConfiguration } from 'zookeeper-shell-ts/tools';
 import { relay } from '../../../server/src/node/http/relay.ts';
 import { Caller, kept } from '../../support/console/console.fixture.ts';
 
@@ -82,14 +83,14 @@ describe('zkconsole', () => {
   ])('refuses %s', async (words, message) => {
     const printed = vi.spyOn(console, 'error').mockImplementation(() => undefined);
     onTestFinished(() => printed.mockRestore());
-    expect(await main(words.split(' '))).toBe(2);
+    expect(await main(words.split(' '), readClientConfiguration)).toBe(2);
     expect(printed.mock.calls).toEqual([[expect.stringContaining(message)]]);
   });
 
   it('has the flags that the manual lists', async () => {
     const printed = vi.spyOn(console, 'log').mockImplementation(() => undefined);
     onTestFinished(() => printed.mockRestore());
-    expect(await main(['--help'])).toBe(0);
+    expect(await main(['--help'], readClientConfiguration)).toBe(0);
     const manual = await readFile(new URL('../../../docs/reference/console.md', import.meta.url), 'utf8');
     expect([...(manual.match(/(?<=^\| `)--[\w-]+/gm) ?? []), '--help']).toEqual(
       printed.mock.calls[0][0].match(/(?<=^ {2})--[\w-]+/gm),

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { readClientConfiguration } from 'zookeeper-shell-ts/tools';
 import { main } from '../../../console/src/command/main.ts';
 import { startConsole } from '../../../console/src/command/start-console.ts';
 
@@ -10,6 +11,6 @@ it.each([
   ['only the given port', ['--port=9000'], [9000]],
 ])('zkconsole tries %s', async (_, words, ports) => {
   const start = vi.mocked(startConsole).mockReset().mockRejectedValue({ code: 'EADDRINUSE', syscall: 'listen' });
-  expect(await main(words)).toBe(1);
+  expect(await main(words, readClientConfiguration)).toBe(1);
   expect(start.mock.calls.map(([{ port }]) => port)).toEqual(ports);
 });

@@ -25,7 +25,7 @@ import {
   watcherEvent,
 } from 'zookeeper-protocol-ts';
 import { ConfigError, parseZooCfg, StorageError } from 'zookeeper-server-ts';
-import { InvalidConnectStringError } from '../../../client/src/errors.ts';
+import { InvalidConnectStringError } from '../../../client/src/errors/errors.ts';
 import { parseConnectString } from '../../../client/src/session/connect-string.ts';
 import { fourLetterWordIn } from '../../../server/src/admin/four-letter-words.ts';
 import { MemoryDisk } from '../../../server/src/storage/memory-disk.ts';

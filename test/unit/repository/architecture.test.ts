@@ -41,12 +41,16 @@ const packages = {
     'zookeeper-protocol-ts/internal',
     'zookeeper-protocol-ts/tls',
   ],
-  console: [
+  console: ['zookeeper-client-ts', 'zookeeper-client-ts/internal', 'zookeeper-recipes-ts'],
+  shell: [
+    'zookeeper-protocol-ts',
+    'zookeeper-protocol-ts/folder/internal',
+    'zookeeper-protocol-ts/internal',
+    'zookeeper-protocol-ts/tls',
     'zookeeper-client-ts',
     'zookeeper-client-ts/internal',
-    'zookeeper-client-ts/tools',
-    'zookeeper-client-ts/zkcli/internal',
     'zookeeper-recipes-ts',
+    'zookeeper-console-ts/internal',
   ],
   simulator: [
     'zookeeper-protocol-ts',
@@ -72,15 +76,15 @@ const machine = [
   // It stands between users' code and the real machine.
   /^simulator\//,
   /^console\/src\/(?!(site|kind|recipe)\/)/,
-  /^(server\/src\/node|client\/src\/(cli|crash|exit)|(client|protocol)\/src\/(folder|tls))\//,
-  /^client\/src\/(session\/tcp-transport|gzip-compression-provider|diagnostics|channels\/publisher)\.ts$/,
+  /^(shell|server\/src\/node|client\/src\/(crash|folder|shutdown|transport)|protocol\/src\/(folder|tls))\//,
+  /^client\/src\/(operations\/gzip-compression-provider|zookeeper\/diagnostics|telemetry\/publisher)\.ts$/,
   /^recipes\/src\/telemetry\/(diagnostics|subscriptions)\.ts$/,
   // AsyncLocalStorage: which flow of control asks for a lock.
-  /^client\/src\/async-scopes\.ts$/,
+  /^client\/src\/events\/async-scopes\.ts$/,
   // The standard streams: a line that can't be written must not end the process.
   /^protocol\/src\/failed-output\.ts$/,
   // The heap's limit. A simulation gets a fixed one.
-  /^client\/src\/heap\.ts$/,
+  /^client\/src\/checks\/heap\.ts$/,
   // Kerberos libraries are asynchronous, and nonces must be unpredictable.
   /^(protocol\/src\/sasl\/gssapi|client\/src\/zookeeper\/login-options)\.ts$/,
   // createRequire: a bundle looks for a Prometheus package beside the program.
@@ -107,21 +111,19 @@ const layers: Record<PackageName, readonly string[]> = {
     'folder index internal tls',
   ],
   client: [
-    'heap',
-    'async-scopes channels churn-map connection-state errors failure fifo-map get-or-create limits listener-list name-suggestions',
-    'check-methods failure-table',
-    'call-site deserialization-error logger on-abort retry usage-warnings',
-    'failure-line',
-    'events features folder schema',
+    'collections errors',
+    'checks folder',
+    'schema telemetry',
+    'events',
     'session',
-    'asking-transport crash test-time',
-    'drain',
-    'diagnostics tls',
+    'test-time transport',
+    'crash drain',
     'zookeeper',
     'resend',
-    'ensemble exit operations',
-    'cli connection gzip-compression-provider together',
-    'watch',
+    'operations',
+    'connection',
+    'client-internals',
+    'shutdown watch',
     'framework rx',
     'internal',
     'index',
@@ -168,8 +170,21 @@ const layers: Record<PackageName, readonly string[]> = {
     'recipe',
     'edit view',
     'http',
-    'command shell',
-    'index handler',
+    'command',
+    'index handler internal',
+  ],
+  shell: [
+    'commands completion missing-folder',
+    'client-properties recipes terminal',
+    'command-table',
+    'long-options',
+    'invocation',
+    'client-configuration printer',
+    'line-editor permission-hint read-client-configuration',
+    'shell',
+    'typing',
+    'main',
+    'index tools',
   ],
   simulator: [
     'api arguments machine simulation-error test-runner',
@@ -363,6 +378,11 @@ describe('the sources', () => {
   it('have only entry points at the top of the recipes', () => {
     const atTop = sources.map(({ path }) => path).filter((path) => dirname(path) === 'recipes/src');
     expect(atTop.filter((path) => !entryPoints.some(({ source }) => source === path))).toEqual([]);
+  });
+
+  it('have at most 20 entries at the top of the client, beside its entry points', () => {
+    const isEntryPoint = (name: string) => entryPoints.some(({ source }) => source === `client/src/${name}`);
+    expect(readdirSync(join(root, 'client/src')).filter((name) => !isEntryPoint(name)).length).toBeLessThanOrEqual(20);
   });
 
   it.each(Object.entries(pure))('keep %s apart from the rest of the server', (_name, areas) => {

@@ -10,9 +10,8 @@ import { parseAst } from 'rolldown/parseAst';
 import { describe, expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const FOLDERS = 'protocol/src client/src recipes/src server/src console/src console/page package/src examples'.split(
-  ' ',
-);
+const FOLDERS =
+  'protocol/src client/src recipes/src server/src console/src console/page shell/src package/src examples'.split(' ');
 
 /** The parts of a syntax tree's node that matter here. */
 interface Syntax {

@@ -3,11 +3,11 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
 import { propertiesOfJvmFlags } from 'zookeeper-protocol-ts/internal';
-import { commandTable } from '../../../client/src/cli/commands/commands.ts';
 import { BACKUP_COMMANDS, commandLinks, runCommand } from '../../../server/src/admin/commands.ts';
 import { fourLetterWordIn } from '../../../server/src/admin/four-letter-words.ts';
 import { viewWith } from '../../../server/src/admin/server-view.fixture.ts';
 import { parseZooCfg } from '../../../server/src/config/zoo-cfg.ts';
+import { COMMANDS } from '../../../shell/src/command-table.ts';
 import { page, rows } from '../../support/server/server-manual.fixture.ts';
 import * as apache from './zookeeper-3.9.5.fixture.ts';
 
@@ -23,7 +23,7 @@ const testsIn = (...folders: string[]): string =>
 
 const tests = testsIn(
   'server/src',
-  'client/src/cli',
+  'shell/src',
   'test/unit/server',
   'test/simulation',
   'test/integration',
@@ -148,6 +148,6 @@ describe('the page lists, the server knows, and other tests use', () => {
     }
     const isListed = (name: string) => page.includes(`zkserver ${name}`) || page.includes(`| \`${name}\``);
     expect(apache.SERVER_COMMANDS.filter((name) => !isListed(name) || !isTested(name))).toEqual([]);
-    expect(apache.SHELL_COMMANDS.filter((name) => !commandTable().has(name) || !isTested(name))).toEqual([]);
+    expect(apache.SHELL_COMMANDS.filter((name) => !COMMANDS.has(name) || !isTested(name))).toEqual([]);
   });
 });

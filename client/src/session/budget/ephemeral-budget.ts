@@ -6,7 +6,7 @@
  * Below the limit this sends nothing.
  */
 
-import { EphemeralLimitError } from '../../errors.ts';
+import { EphemeralLimitError } from '../../errors/errors.ts';
 import type { Creator, NewEphemerals } from '../request/session-request.ts';
 import type { Ephemerals } from './ephemerals.ts';
 import { HEADER_BYTES, loggedBytesMax } from './logged-size.ts';

@@ -13,7 +13,7 @@ import {
   parentOf,
   type SessionId,
 } from 'zookeeper-protocol-ts';
-import { ChurnMap } from '../../churn-map.ts';
+import { ChurnMap } from '../../collections/churn-map.ts';
 import { LONGEST_REPLY_BYTES } from '../request/reply-reader.ts';
 import type { NewEphemeral, SessionRequest } from '../request/session-request.ts';
 

@@ -1,6 +1,6 @@
 /** The requests that a session makes for itself. */
 import { ErrorCode, OpCode, operations, type SetWatches2Request } from 'zookeeper-protocol-ts';
-import { errorFromCode } from '../../errors.ts';
+import { errorFromCode } from '../../errors/errors.ts';
 import type { RestorePoint } from './restore-point.ts';
 import type { SessionRequest } from './session-request.ts';
 

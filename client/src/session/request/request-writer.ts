@@ -15,7 +15,7 @@ import {
   toXid,
   type Xid,
 } from 'zookeeper-protocol-ts';
-import { FrameTooLargeError, MarshallingFailedError, type ZooKeeperError } from '../../errors.ts';
+import { FrameTooLargeError, MarshallingFailedError, type ZooKeeperError } from '../../errors/errors.ts';
 import { type Credential, describe, type SessionRequest } from './session-request.ts';
 
 type Outgoing = Pick<SessionRequest, 'opCode' | 'path' | 'trace' | 'write'>;

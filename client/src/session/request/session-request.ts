@@ -10,7 +10,7 @@ import {
   type Xid,
   type Zxid,
 } from 'zookeeper-protocol-ts';
-import { AuthFailedError, ClientClosedError, SessionExpiredError, type ZooKeeperError } from '../../errors.ts';
+import { AuthFailedError, ClientClosedError, SessionExpiredError, type ZooKeeperError } from '../../errors/errors.ts';
 
 /** One request, from the call to its answer. */
 export interface SessionRequest {

@@ -2,7 +2,7 @@
  * Limits the requests in flight to what the server has lately answered in a short span. Answers keep their order, so a
  * heartbeat then waits about that long, however much the program writes. The limit doubles with each quicker round trip.
  */
-import { ITEM_BYTES } from '../../limits.ts';
+import { ITEM_BYTES } from '../../checks/memory-limits.ts';
 
 /** For small replies. It shrinks as they grow. */
 const BYTES_MIN = 64 * ITEM_BYTES;
