@@ -1,5 +1,7 @@
 /** The service's recipes on our client, as the guides use them. */
+
 import { type CuratorFramework, connect, type FrameworkOptions, type Logger } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { JobQueue, LeaderLatch, lockManager, schedule } from 'zookeeper-recipes-ts';
 import type { Placement, Remark, System } from './system.ts';
 
@@ -7,7 +9,7 @@ const VALUE = '/value';
 
 export async function onZooKeeper(placement: Placement, remark: Remark): Promise<System> {
   const client = await connectAt(placement, { logger: toLogger(remark) });
-  const { stateChanges } = client;
+  const { stateChanges } = internalsOf(client);
   client.on('error', remark);
   // The logger reports the other states.
   client.on('state', (state) => state === 'RECONNECTED' && remark(`${state} to ${client.zookeeper.server}`));
@@ -15,7 +17,7 @@ export async function onZooKeeper(placement: Placement, remark: Remark): Promise
   const locks = lockManager(client, '/locks');
   return {
     leaseMs: client.zookeeper.sessionTimeoutMs,
-    hasLostConnection: () => client.stateChanges > stateChanges,
+    hasLostConnection: () => internalsOf(client).stateChanges > stateChanges,
     lead(work) {
       const latch = new LeaderLatch(client, '/leader');
       latch.on('leader', ({ signal }) => void work(signal).catch(remark));

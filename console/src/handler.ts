@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
-import { ACCESS, checkOptions, nameOfKind, optionNames } from 'zookeeper-client-ts/internal';
+import { checkOptions, internalsOf, isClient, nameOfKind, optionNames } from 'zookeeper-client-ts/internal';
 import { problemOfPath } from './fields.ts';
 import { Exchange } from './http/exchange.ts';
 import { MountedConsole, type Right } from './http/mounted-console.ts';
@@ -72,14 +72,14 @@ async function ask(client: CuratorFramework, authorize: () => unknown): Promise<
       throw new InvalidArgumentError('authorize', `it returned ${nameOfKind(right)}: return 'read', 'write' or false`);
   } catch (error) {
     // The message may tell a stranger about the application.
-    client.reportError(error, { line: 'the function authorize of consoleHandler failed' });
+    internalsOf(client).reportError(error, { line: 'the function authorize of consoleHandler failed' });
     throw new Refusal(500, "The application's check of the visitor has failed. Its log has the error.");
   }
   throw new Refusal(403, 'The application does not admit you. Sign in there first.');
 }
 
 function checkArguments(client: unknown, options: ConsoleHandlerOptions<never> | undefined): void {
-  if (!(ACCESS in Object(client)))
+  if (!isClient(client))
     throw new InvalidArgumentError('client', `${nameOfKind(client)} is no client: pass the result of await connect()`);
   if (options !== undefined) checkOptions('consoleHandler(client, options)', options, OPTIONS);
   if (typeof options?.authorize !== 'function')

@@ -8,10 +8,11 @@
  * Nest calls the hooks of modules in the order of their distance from the root: the farthest starts first, and stops last.
  * So each of the two has a module of its own, and moves it to one end.
  */
+
 import type { InjectionToken } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { type CuratorFramework, hasCode, IllegalStateError } from 'zookeeper-client-ts';
-import { announceKill, SHUTDOWN_MS, workloadOf } from 'zookeeper-client-ts/internal';
+import { announceKill, internalsOf, SHUTDOWN_MS, workloadOf } from 'zookeeper-client-ts/internal';
 import type { LeaderHandle } from 'zookeeper-recipes-ts';
 import { findDecorated } from './discovery.ts';
 import type { CuratorModuleOptions } from './options.ts';
@@ -73,7 +74,7 @@ export class ClientHooks {
   constructor(client: CuratorFramework, options: CuratorModuleOptions, container: ModulesContainer) {
     this.#client = client;
     for (const module of modulesWith(container, ClientHooks)) module.distance = Number.POSITIVE_INFINITY;
-    if (options.closeAtExit === false) client.outlastProcess();
+    if (options.closeAtExit === false) internalsOf(client).outlastProcess();
   }
 
   /** @param signal if there is one, Nest ends the process with it after this hook */

@@ -1,5 +1,7 @@
 /** Starts the recipes that the decorators ask for. */
+
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { type Job, JobQueue, type LeaderHandle, lead, schedule } from 'zookeeper-recipes-ts';
 import type { Decorated } from './discovery.ts';
 import { pathOf } from './paths.ts';
@@ -61,7 +63,7 @@ function startWorker(client: CuratorFramework, decorated: Decorated, role: RoleO
       await decorated.call(listener, job);
     } catch (error) {
       const line = `JobQueue ${queue.path}, event active: ${decorated.nameOf(listener)} threw`;
-      client.reportError(error, { line, recipe: 'JobQueue', path: queue.path, event: 'active' });
+      internalsOf(client).reportError(error, { line, recipe: 'JobQueue', path: queue.path, event: 'active' });
     }
   };
   const { deadLetters: lettersName, ...options } = role.options;

@@ -30,18 +30,18 @@ import {
   Znode,
 } from 'zookeeper-client-ts';
 import {
-  BOOKKEEPING,
+  type ClientInternals,
   EventSource,
   FRAME_BYTES_MAX_DEFAULT,
-  FRAME_LIMITS,
   type FrameLimits,
+  INTERNALS,
   NO_SESSION,
   ONE_ATTEMPT,
   onAbort,
   sequenceSuffix,
   toSessionId,
 } from 'zookeeper-client-ts/internal';
-import { WORKLOAD, Workload } from '../../client/src/drain/workload.ts';
+import { Workload } from '../../client/src/drain/workload.ts';
 import { FakeTree, type FakeZnode } from '../../client/src/operations/fake-tree.fixture.ts';
 import { VirtualClock } from '../../client/src/operations/virtual-clock.fixture.ts';
 
@@ -128,6 +128,12 @@ export class FakeServers extends FakeTree {
   }
 }
 
+type Internals = ClientInternals<CuratorFramework>;
+
+function lacks(what: string): never {
+  throw new Error(`the fake client has no ${what}: use the simulator`);
+}
+
 interface FakeClientEvents extends Record<string, readonly unknown[]> {
   state: readonly [state: ConnectionState];
   lifecycle: readonly [lifecycle: 'STARTED' | 'STOPPED'];
@@ -135,7 +141,8 @@ interface FakeClientEvents extends Record<string, readonly unknown[]> {
 }
 
 /** One client, one session at a time. Requests wait while there is no connection, as under a patient retry policy. */
-export class FakeClient {
+export class FakeClient implements ClientInternals<CuratorFramework> {
+  readonly [INTERNALS] = this;
   readonly clock: VirtualClock;
   /** Another one each time, and the same ones in each run. */
   readonly random = (): number => {
@@ -148,10 +155,11 @@ export class FakeClient {
   stateChanges = 0;
   sessionId: SessionId = toSessionId(0n);
   leaseEnd = Number.NEGATIVE_INFINITY;
-  /** There is no grace. */
+  /** There is no grace, and no proof. */
+  readonly proofEnd = Number.POSITIVE_INFINITY;
   readonly graceEnd = Number.NEGATIVE_INFINITY;
-  readonly [WORKLOAD]: Workload;
-  readonly [FRAME_LIMITS] = DEFAULT_FRAME_LIMITS;
+  readonly workload: Workload;
+  readonly frameLimits = DEFAULT_FRAME_LIMITS;
   errorPolicy: 'standard' | 'session' = 'standard';
   /** Called before an operation is executed. May throw: then it isn't. */
   onRequest: (operation: string, path: string) => void = () => undefined;
@@ -167,7 +175,7 @@ export class FakeClient {
   constructor(servers: FakeServers) {
     this.#servers = servers;
     this.clock = servers.clock;
-    this[WORKLOAD] = new Workload(this.clock, (level, line) => this.logged.push(`${level} ${line}`));
+    this.workload = new Workload(this.clock, (level, line) => this.logged.push(`${level} ${line}`));
   }
 
   /** What recipes take. */
@@ -181,8 +189,16 @@ export class FakeClient {
     return work({ client: this.framework });
   }
 
-  get [BOOKKEEPING](): this {
-    return this;
+  get bookkeeping(): CuratorFramework {
+    return this.framework;
+  }
+
+  get access(): never {
+    return lacks('servers to reach');
+  }
+
+  get ephemeralBatches(): never {
+    return lacks('batches of ephemerals');
   }
 
   get connected(): boolean {
@@ -200,13 +216,23 @@ export class FakeClient {
 
   readonly onGraceCancelled = () => () => undefined;
   readonly noteLoss = () => undefined;
-  readonly watchScope = { connection: {}, namespace: { toServer: (path: string) => path } };
+  /** Recipes only tell clients apart by it, and map paths. */
+  readonly watchScope = { connection: {}, namespace: { toServer: (path: string) => path } } as Internals['watchScope'];
+  readonly processName = undefined;
+  readonly reentrant = undefined;
+  readonly operationTimeoutMs = undefined;
+  readonly cleanUp = undefined;
+  readonly isView = false;
+  readonly hasLeasePolicy = false;
+  readonly decompress = async (_path: string, stored: Buffer) => stored;
+  readonly drainAndClose = async () => this.close();
+  readonly outlastProcess = () => lacks('process');
   readonly zookeeper = { connectString: 'fake:2181' };
   readonly lockData = Buffer.from('default');
   /** Lines logged, as `level line`. */
   readonly logged: string[] = [];
 
-  log(level: LogLevel | 'notice', toEntry: () => LogEntry): void {
+  log(level: LogLevel | 'notice' | 'alert', toEntry: () => LogEntry): void {
     this.logged.push(`${level} ${toEntry().line}`);
   }
 

@@ -15,6 +15,3 @@ export interface Access {
   authorization(): Promise<readonly Authorization[]>;
   readonly frameBytesMax: number | undefined;
 }
-
-/** The member of a started client that holds its {@link Access}. */
-export const ACCESS: unique symbol = Symbol.for('curator-ts.access');

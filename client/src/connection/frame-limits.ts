@@ -13,6 +13,3 @@ export interface FrameLimits {
   /** What a write sends for this data, if the client compresses by default. Otherwise the data itself. */
   toStored(path: string, data: Uint8Array): Uint8Array | Promise<Uint8Array>;
 }
-
-/** The member of a client that holds its {@link FrameLimits}. */
-export const FRAME_LIMITS: unique symbol = Symbol.for('curator-ts.frame-limits');

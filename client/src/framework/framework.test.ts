@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { NO_SESSION, OPEN_ACL, type SessionId, toSessionId } from 'zookeeper-protocol-ts';
+import { internalsOf } from '../client-internals.ts';
 import { IllegalStateError } from '../connection/framework-connection.ts';
 import { RetryNTimes } from '../connection/retry-policies.ts';
 import {
@@ -386,9 +387,9 @@ describe('connection states', () => {
     ['session', false],
   ] as const)('under the %s error policy SUSPENDED is an error: %s', async (connectionStateErrorPolicy, expected) => {
     const { client } = await started(new FakeServer(), { connectionStateErrorPolicy });
-    expect(client.isErrorState('SUSPENDED')).toBe(expected);
-    expect(client.isErrorState('LOST')).toBe(true);
-    expect(client.isErrorState('RECONNECTED')).toBe(false);
+    expect(internalsOf(client).isErrorState('SUSPENDED')).toBe(expected);
+    expect(internalsOf(client).isErrorState('LOST')).toBe(true);
+    expect(internalsOf(client).isErrorState('RECONNECTED')).toBe(false);
   });
 });
 

@@ -24,12 +24,6 @@ export const PROTECTED_ID: unique symbol = Symbol.for('curator-ts.protected-id')
  */
 export const IS_OURS: unique symbol = Symbol.for('curator-ts.is-ours');
 
-/** The member of a client that holds its view for bookkeeping. */
-export const BOOKKEEPING: unique symbol = Symbol.for('curator-ts.bookkeeping');
-
-/** The member of a client that holds a promise while it deletes in the background what failed calls have left. */
-export const CLEAN_UP: unique symbol = Symbol.for('curator-ts.clean-up');
-
 /** What has become of a call's requests so far. It may be read while the call is pending. */
 export interface Fate {
   /** Set when an attempt ends without an answer. That attempt may have been applied, and a later one may conflict with it. */
@@ -43,10 +37,3 @@ export const REPEATABLE = { [FATE]: newFate() } as const;
 
 /** False for a recipe's own request. A drain waits for the public call that it serves, if there is one. */
 export const isOfProgram = (options: object): boolean => !(FATE in options || ONE_ATTEMPT in options);
-
-/**
- * The view of a client for a recipe's own bookkeeping, such as a release or an acknowledgement. Its calls outlast any
- * outage that their session outlasts: they ignore `operationTimeoutMs` and the retry policy, and wait for a server with
- * a quorum. Once the session is lost, the retry policy decides.
- */
-export const bookkeeping = <Client>(client: { readonly [BOOKKEEPING]: Client }): Client => client[BOOKKEEPING];

@@ -18,9 +18,6 @@ import { createPath, PARENT_ATTEMPTS } from './create-path.ts';
 import type { OperationScope } from './operation-scope.ts';
 import { deleteProtected } from './protection.ts';
 
-/** The member of a client that holds its {@link Together}. */
-export const TOGETHER: unique symbol = Symbol.for('curator-ts.together');
-
 /** A protected, ephemeral and sequential znode to create. */
 export interface NewChild {
   readonly folder: string;
@@ -35,7 +32,7 @@ export interface NewChild {
   readonly creator?: 'shards' | undefined;
 }
 
-export interface CreatedTogether {
+export interface CreatedBatch {
   /** In the order of the children. */
   readonly paths: readonly string[];
   /** All znodes of a transaction have the same. */
@@ -46,7 +43,7 @@ type Create = MultiOperation & { readonly kind: 'create' };
 
 const ONCE = { [ONE_ATTEMPT]: true };
 
-export class Together {
+export class EphemeralBatches {
   readonly #scope: OperationScope;
 
   constructor(scope: OperationScope) {
@@ -59,7 +56,7 @@ export class Together {
   }
 
   /** One attempt, which also makes the parents of a new folder. */
-  async create(children: readonly NewChild[]): Promise<CreatedTogether> {
+  async create(children: readonly NewChild[]): Promise<CreatedBatch> {
     const scope = this.#scope;
     const creates: Create[] = [];
     for (const { folder, makesFolder, id, name, data, creator } of children) {
@@ -110,7 +107,7 @@ export class Together {
     return { kind: 'create', path, mode, acl: aclFor(aclProvider, path) };
   }
 
-  async #create(zk: ZooKeeper, planned: readonly Create[], caller: Caller): Promise<CreatedTogether> {
+  async #create(zk: ZooKeeper, planned: readonly Create[], caller: Caller): Promise<CreatedBatch> {
     const { namespace, containers, aclProvider } = this.#scope;
     for (let creates = planned, attempt = 1; ; attempt++) {
       try {

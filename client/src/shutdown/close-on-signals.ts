@@ -6,12 +6,12 @@
  */
 import { printable } from 'zookeeper-protocol-ts/internal';
 import { checkOptions, nameOfKind, optionNames } from '../checks/option-checks.ts';
+import { internalsOf, isClient } from '../client-internals.ts';
 import { toList } from '../drain/drain.ts';
 import { isAskedToStop } from '../drain/work.ts';
-import { SHUTDOWN_MS, WORKLOAD, type Workload, workloadOf } from '../drain/workload.ts';
+import { SHUTDOWN_MS, type Workload } from '../drain/workload.ts';
 import { hasCode, InvalidArgumentError, type ZooKeeperError } from '../errors/errors.ts';
 import { describeFailure, readFailure } from '../errors/failure.ts';
-import { CLOSE, type CuratorFramework, IS_VIEW } from '../framework/framework.ts';
 import { printLine } from '../telemetry/logger.ts';
 import { publishCaught } from '../telemetry/story-channels.ts';
 import { checkMs } from '../zookeeper/arguments.ts';
@@ -72,7 +72,7 @@ const SLOW_MS = 4000;
 /**
  * Shuts the program down on SIGINT, SIGTERM, SIGHUP, and on SIGUSR2 unless the program listens to that. At once, the
  * clients among the resources stop taking work. The resources are then closed in reverse order, those of a later call
- * first. A client {@link CuratorFramework.close | drains} in its turn, and an HTTP server answers the requests that it has.
+ * first. A client drains in its turn, and an HTTP server answers the requests that it has.
  * The last argument may hold options. An absent resource, such as `undefined` or `false`, is skipped.
  *
  * The signal then ends the process, unless the program listens to it too. A second signal, half a second or more later,
@@ -96,7 +96,7 @@ export function closeOnSignals(
   const given = options === undefined ? resources : resources.slice(0, -1);
   const closers: Closer[] = given.flatMap((resource, index) => (resource ? toCloser(resource, index) : []));
   if (timeoutMs !== undefined) closers.push({ close: () => undefined, timeoutMs });
-  if (!closeAtExit) for (const client of given.filter(isClient)) client.outlastProcess();
+  if (!closeAtExit) for (const each of given) if (isClient(each)) internalsOf(each).outlastProcess();
   shared[KEY] ??= listen();
   const { calls, stopListening } = shared[KEY];
   calls.add(closers);
@@ -117,15 +117,14 @@ function areOptions(value: unknown): value is CloseOnSignalsOptions {
 /** Also true for an object of another realm, as in Jest. */
 const isPlain = (value: object): boolean => Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null;
 
-const isClient = (value: unknown): value is CuratorFramework => WORKLOAD in Object(value);
-
 function toCloser(resource: unknown, index: number): Closer {
   const argument = `argument ${index + 1} of closeOnSignals`;
   if (isClient(resource)) {
-    if (resource[IS_VIEW]) throw new InvalidArgumentError(argument, 'a view is closed with its client: pass that');
-    const workload = workloadOf(resource);
+    const client = internalsOf(resource);
+    const { workload } = client;
+    if (client.isView) throw new InvalidArgumentError(argument, 'a view is closed with its client: pass that');
     // A drain that has ended at the deadline must not begin anew with the default of `close`.
-    return { workload, close: (leftMs) => resource[CLOSE](workload.isDraining ? undefined : leftMs) };
+    return { workload, close: (leftMs) => client.drainAndClose(workload.isDraining ? undefined : leftMs) };
   }
   if (isHttpServer(resource)) return { name: argument, ...followRequests(resource) };
   const closable = Object(resource);

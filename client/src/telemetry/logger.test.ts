@@ -3,6 +3,7 @@ import createDebug from 'debug';
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import winston from 'winston';
+import { internalsOf } from '../client-internals.ts';
 import { RetryNTimes } from '../connection/retry-policies.ts';
 import { CuratorFramework } from '../framework/framework.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
@@ -71,7 +72,7 @@ describe("a client's logger", () => {
   it('hears of background failures and of listeners that throw, with their stacks', async () => {
     const { logger, loud } = record();
     const { server, client } = await started(logger);
-    client.reportError(new Error('nobody waits for this'));
+    internalsOf(client).reportError(new Error('nobody waits for this'));
     client.on('state', () => {
       throw new Error('a bad listener');
     });
@@ -122,7 +123,7 @@ describe('the lines of recipes', () => {
     });
     const { client } = await started(toLogger(stream));
     const unwanted = vi.fn(entry);
-    client.log('debug', unwanted);
+    internalsOf(client).log('debug', unwanted);
     client.usingNamespace('shop').log('info', entry);
     await expect.poll(() => records.at(-1)).toMatchObject({ ...fields, ...expected });
     expect(unwanted).not.toHaveBeenCalled();
@@ -131,7 +132,7 @@ describe('the lines of recipes', () => {
   it('reach other loggers as text alone', async () => {
     const info = vi.fn();
     const { client } = await started({ ...record().logger, info });
-    client.log('info', entry);
+    internalsOf(client).log('info', entry);
     expect(info.mock.lastCall).toEqual(['won /100%d']);
   });
 

@@ -4,11 +4,12 @@
  * Invariants: calls of `next()` settle in order, even when the stream ends. However the stream ends, it removes its
  * watch and its abort listener.
  */
+import type { WatchScope } from '../connection/watch-scope.ts';
 import { onAbort } from '../events/on-abort.ts';
 import { checkSignal } from '../zookeeper/arguments.ts';
 import { type Entries, EntriesView } from './entries-view.ts';
 import { checkSelector, type TreeSelector, TreeView } from './tree-view.ts';
-import { toWatchedPath, type WatchScope, WatchSubscription, withDecompressed } from './watch-stream.ts';
+import { toWatchedPath, WatchSubscription, withDecompressed } from './watch-stream.ts';
 import type { WatchView } from './watch-view.ts';
 import type { Znode } from './znode.ts';
 import type { TreeChange } from './znode-change.ts';

@@ -8,11 +8,11 @@
  */
 
 import { nameOf } from 'zookeeper-protocol-ts';
+import type { WatchScope } from '../connection/watch-scope.ts';
 import type { Clock } from '../session/ports.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { Moments } from './moments.ts';
 import { type TreeSelector, TreeView } from './tree-view.ts';
-import type { WatchScope } from './watch-stream.ts';
 import type { ReadPass, WatchView } from './watch-view.ts';
 import type { Znode } from './znode.ts';
 import type { WatchedPath } from './znode-view.ts';

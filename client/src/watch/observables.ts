@@ -2,8 +2,11 @@
  * Watch streams as cold Observables. Each subscription starts with the current state and removes its watch when it
  * ends.
  */
+
 import { defer, filter, map, Observable } from 'rxjs';
 import { checkOptions, nameOfKind, optionNames } from '../checks/option-checks.ts';
+import { type HasInternals, internalsOf, isClient } from '../client-internals.ts';
+import type { WatchScope } from '../connection/watch-scope.ts';
 import { ClientClosedError, InvalidArgumentError } from '../errors/errors.ts';
 import { outsideLocks } from '../events/async-scopes.ts';
 import { onAbort } from '../events/on-abort.ts';
@@ -12,7 +15,7 @@ import type { WatchStreamOptions } from './change-stream.ts';
 import { type Entries, EntriesView } from './entries-view.ts';
 import { LiveValue } from './live-value.ts';
 import { checkSelector, TreeView } from './tree-view.ts';
-import { toWatchedPath, type WatchScope, WatchSubscription, withDecompressed } from './watch-stream.ts';
+import { toWatchedPath, WatchSubscription, withDecompressed } from './watch-stream.ts';
 import type { WatchView } from './watch-view.ts';
 import type { Znode } from './znode.ts';
 import type { ChildrenChange, ExistenceChange, TreeChange, ZnodeChange } from './znode-change.ts';
@@ -79,8 +82,8 @@ const OPTIONS = optionNames<keyof WatchedZnodeOptions>({
 const VALUES_OPTIONS = optionNames<'default'>({ default: true });
 
 /** A `CuratorFramework`, as far as it is needed here. */
-export interface WatchingClient {
-  readonly watchScope: WatchScope;
+export interface WatchingClient extends HasInternals {
+  readonly state: ConnectionState | undefined;
 }
 
 /**
@@ -139,8 +142,7 @@ export function states(client: WatchingClient): Observable<ConnectionState> {
 }
 
 function scopeOf(client: WatchingClient): WatchScope {
-  const scope: unknown = client?.watchScope;
-  if (typeof scope === 'object' && scope !== null) return client.watchScope;
+  if (isClient(client)) return internalsOf(client).watchScope;
   throw new InvalidArgumentError('client', `a CuratorFramework is needed, not ${nameOfKind(client)}`);
 }
 

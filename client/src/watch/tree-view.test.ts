@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode, EventType, KeeperState } from 'zookeeper-protocol-ts';
 import { ITEM_BYTES, STALE_PATHS_BYTES_MAX } from '../checks/memory-limits.ts';
+import { internalsOf } from '../client-internals.ts';
 import { NoAuthError, NoNodeError } from '../errors/errors.ts';
 import type { FakeServer } from '../operations/fake-server.fixture.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -45,7 +46,7 @@ describe('a tree that changes faster than it is read', () => {
   /** A view that has been read, and how it is read from then on. */
   async function viewed(children = ['0']) {
     const { client } = await started();
-    const view = new TreeView(client.watchScope, { server: '/a', user: '/a' });
+    const view = new TreeView(internalsOf(client).watchScope, { server: '/a', user: '/a' });
     const reads: string[] = [];
     const stat = { czxid: 1n, mzxid: 1n, numChildren: 1 };
     const zk = {
@@ -107,7 +108,7 @@ describe('a tree that changes faster than it is read', () => {
 it('a tree is synced after 32 further rounds, although an unreadable znode is written in each', async () => {
   const { client } = await started();
   client.on('error', () => undefined);
-  const view = new TreeView(client.watchScope, { server: '/a', user: '/a' });
+  const view = new TreeView(internalsOf(client).watchScope, { server: '/a', user: '/a' });
   const stat = { czxid: 1n, mzxid: 1n, numChildren: 1 };
   const zk = {
     getData: async (path: string) => {
@@ -125,7 +126,7 @@ it('a tree is synced after 32 further rounds, although an unreadable znode is wr
 
 it('a tree finds a child whose events came before those of its recreated parent', async () => {
   const { client } = await started();
-  const view = new TreeView(client.watchScope, { server: '/a', user: '/a' });
+  const view = new TreeView(internalsOf(client).watchScope, { server: '/a', user: '/a' });
   const there = new Set(['/a']);
   const zk = {
     getData: async (path: string) => {

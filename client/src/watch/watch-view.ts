@@ -1,5 +1,7 @@
 /** The state that a watch subscription keeps, and how it is read. */
+
 import type { Stat } from 'zookeeper-protocol-ts';
+import type { Decode } from '../connection/watch-scope.ts';
 import { hasCode } from '../errors/errors.ts';
 import type { WatchedEvent, Watcher } from '../session/watch-registry.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -34,8 +36,6 @@ export interface ReadPass {
   /** Decodes stored data, given the user's path. Undefined if no decoding is needed. Never rejects. */
   readonly decode: Decode | undefined;
 }
-
-export type Decode = (path: string, stored: Buffer) => Promise<Buffer>;
 
 /** Returns undefined for a missing znode. With `awaitsCreation`, a one-shot watch then waits for its creation. */
 export async function readUnlessMissing<T>(

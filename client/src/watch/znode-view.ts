@@ -7,10 +7,11 @@
  */
 
 import { EventType, type Stat } from 'zookeeper-protocol-ts';
+import type { Decode } from '../connection/watch-scope.ts';
 import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
 import { stepsBetween } from '../zookeeper/counters.ts';
-import { type Decode, type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
+import { type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
 import { toContent } from './write-mark.ts';
 import { Znode } from './znode.ts';
 import {

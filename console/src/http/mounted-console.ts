@@ -1,8 +1,9 @@
 /** The console inside an application, behind the application's own login. */
+
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { ACCESS } from 'zookeeper-client-ts/internal';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { type Hello, INSTANCE_HEADER } from '../api.ts';
 import type { EnsembleOptions } from '../ensemble/link.ts';
 import { Refusal } from '../refusal.ts';
@@ -89,11 +90,11 @@ export class MountedConsole {
     if (client.lifecycle === 'LATENT') throw new Refusal(503, "The application's client has not been started.");
     if (client.lifecycle === 'STOPPED') throw new Refusal(503, "The application's client is closed.");
     if (this.#login !== undefined) return this.#login;
-    const { authorization, sasl, transport, frameBytesMax } = client[ACCESS];
+    const { authorization, sasl, transport, frameBytesMax } = internalsOf(client).access;
     const ensemble: EnsembleOptions = {
       name: client.namespace || 'This application',
       get connectString() {
-        return client[ACCESS].connectString;
+        return internalsOf(client).access.connectString;
       },
       hidesServers: true,
       transport,

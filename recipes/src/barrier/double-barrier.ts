@@ -19,6 +19,7 @@
  *   is gone. It also keeps the name across rounds, so `leave` identifies a znode by its czxid.
  * - A member's calls take turns, and the last one wins.
  */
+
 import {
   type CuratorFramework,
   hasCode,
@@ -27,7 +28,7 @@ import {
   type TransactionOp,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { onAbort, REPEATABLE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { internalsOf, onAbort, REPEATABLE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { type AcquireOptions, checkAcquireOptions, checkTimeout, withinTime } from '../call/acquire-timeout.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
@@ -107,7 +108,7 @@ export class DistributedDoubleBarrier {
     this.#client = client;
     this.path = path;
     this.memberQty = memberQty;
-    this.#name = randomUuid(client.random);
+    this.#name = randomUuid(internalsOf(client).random);
     this.#memberPath = joinPath(path, this.#name);
     this.#readyPath = joinPath(path, READY);
   }
@@ -350,7 +351,7 @@ export class DistributedDoubleBarrier {
   }
 
   readonly #report = (error: unknown): void =>
-    this.#client.reportError(error, { recipe: 'DistributedDoubleBarrier', path: this.path });
+    internalsOf(this.#client).reportError(error, { recipe: 'DistributedDoubleBarrier', path: this.path });
 }
 
 shareClasses({ DistributedDoubleBarrier });

@@ -12,6 +12,7 @@
  * - Unreadable data causes an `error` event, unless it is empty, and never stops the cache (CURATOR-574, 609). The last
  *   readable value stays. After `close()` there are no events and no watches (CURATOR-332, 491).
  */
+
 import {
   type CuratorFramework,
   parentOf,
@@ -23,6 +24,7 @@ import {
 import {
   checkOptions,
   type EventName,
+  internalsOf,
   isOtherData,
   isSameZnode,
   Listenable,
@@ -398,7 +400,7 @@ export class CuratorCache<T = Uint8Array>
   async #toChildData({ path, stat, data: stored }: Znode): Promise<ChildData<T>> {
     let data = stored;
     try {
-      data = await this.#client.decompress(path, stored, { decompressed: this.#options.compressedData });
+      data = await internalsOf(this.#client).decompress(path, stored, { decompressed: this.#options.compressedData });
       return { path, stat, data, value: deserialize(this.#serializer, path, data, stat) };
     } catch (error) {
       const known = this.get(path);

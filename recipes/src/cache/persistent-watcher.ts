@@ -8,11 +8,13 @@
  * - No event comes after `close()`; no listener and no watch is left (CURATOR-729, 1292). Paths are the client's
  *   (CURATOR-1259).
  */
+
 import { type CuratorFramework, EventType, hasCode, type WatchedEvent } from 'zookeeper-client-ts';
 import {
   checkOptions,
   type EventName,
   inBackground,
+  internalsOf,
   isWriteMark,
   Listenable,
   type ListenerOf,
@@ -156,7 +158,7 @@ export class PersistentWatcher extends Listenable<PersistentWatcherEvents> imple
   }
 
   async #set(): Promise<Next<never>> {
-    const { stateChanges } = this.#client;
+    const { stateChanges } = internalsOf(this.#client);
     if (this.#setAt === stateChanges) return SLEEP;
     this.#setAt = stateChanges;
     try {
@@ -166,7 +168,7 @@ export class PersistentWatcher extends Listenable<PersistentWatcherEvents> imple
       this.#setAt = undefined;
       throw error;
     }
-    if (this.#setAt === this.#client.stateChanges) this.#emit('reset');
+    if (this.#setAt === internalsOf(this.#client).stateChanges) this.#emit('reset');
     return SLEEP;
   }
 

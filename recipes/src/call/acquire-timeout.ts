@@ -5,6 +5,7 @@
  * What must always hold: one deadline covers all steps of an `acquire`. (Curator's multi lock gives the whole time to
  * each lock.) A settled call leaves no timer or listener.
  */
+
 import {
   type Clock,
   ConnectionLossError,
@@ -19,6 +20,8 @@ import {
 import {
   checkOptions,
   followCall,
+  type HasInternals,
+  internalsOf,
   lendSpan,
   onAbort,
   optionNames,
@@ -107,7 +110,7 @@ export const toContender = (znode: string, data: Buffer, stat: Stat): FirstInLin
 
 shareClasses({ AcquireTimeoutError });
 
-type Client = Pick<CuratorFramework, 'clock' | 'connected' | 'lifecycle' | 'zookeeper' | 'whenClosed'>;
+type Client = Pick<CuratorFramework, 'clock' | 'connected' | 'lifecycle' | 'zookeeper'> & HasInternals;
 
 interface Limit<T> extends AcquireOptions {
   /** Its clock keeps the time, and the error says why it could ask no server. */
@@ -161,7 +164,7 @@ export async function withinTime<T>(limit: Limit<T>, work: (signal: AbortSignal)
           );
     return await followCall(clock, 'recipe', call);
   } catch (error) {
-    if (hasCode(error, 'CLIENT_CLOSED')) await client.whenClosed();
+    if (hasCode(error, 'CLIENT_CLOSED')) await internalsOf(client).whenClosed();
     throw error;
   } finally {
     stopCounting?.();

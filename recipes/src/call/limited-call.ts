@@ -2,10 +2,12 @@
  * The contract of the recipes' public calls: each takes `signal` and `timeoutMs`, and refuses options that are no object.
  * The work of a call sees one signal, which stands for both.
  */
+
 import { type CuratorFramework, hasCode, OperationTimeoutError } from 'zookeeper-client-ts';
 import {
   checkOptions,
   EXIT_CODE_MAX,
+  internalsOf,
   isError,
   optionNames,
   unlessAborted,
@@ -124,7 +126,7 @@ export class LimitedCalls {
     const outage = OutageLimit.join(client);
     const endWrite = terms.isRead ? undefined : workloadOf(client).addWrite();
     try {
-      const defaultMs = terms.mayTakeLong ? undefined : client.operationTimeoutMs;
+      const defaultMs = terms.mayTakeLong ? undefined : internalsOf(client).operationTimeoutMs;
       return await this.#run(call, options, work, { outage: outage.signal, defaultMs, dataBytes: terms.dataBytes });
     } finally {
       endWrite?.();

@@ -1,5 +1,7 @@
 /** Asks whether a znode is a container. Only our server can say: `server/src/request/container-question.ts`. */
+
 import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 
 export interface Answer {
   readonly isContainer: boolean;
@@ -16,8 +18,8 @@ const known = new WeakMap<object, { readonly stateChanges: number; readonly serv
 
 /** Undefined until the present connection was asked. */
 export function knownServers(client: CuratorFramework): Servers | undefined {
-  const last = known.get(client.watchScope.connection);
-  return last?.stateChanges === client.stateChanges ? last.servers : undefined;
+  const last = known.get(internalsOf(client).watchScope.connection);
+  return last?.stateChanges === internalsOf(client).stateChanges ? last.servers : undefined;
 }
 
 /** Resolves to undefined if the server can't say. */
@@ -27,8 +29,8 @@ export async function askServer(
   signal: AbortSignal | undefined,
 ): Promise<Answer | undefined> {
   if (knownServers(client) === 'silent') return undefined;
-  const { stateChanges } = client;
-  const { connection, namespace } = client.watchScope;
+  const { stateChanges } = internalsOf(client);
+  const { connection, namespace } = internalsOf(client).watchScope;
   // It names no znode, so the client's schemas don't apply.
   const question = joinPath(namespace.toServer(path), QUESTION);
   const stat = await client.retry((zk) => zk.exists(question), { signal });

@@ -3,10 +3,12 @@
  * instances that are enabled, not down, and accepted by all filters. Create one provider per service and keep it: it
  * holds a watch.
  */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import {
   checkEventName,
   checkOptions,
+  internalsOf,
   onAbort,
   optionNames,
   removable,
@@ -99,7 +101,7 @@ export class ServiceProvider<T = unknown> extends CacheView<ServiceProviderEvent
     const { strategy = new RoundRobinStrategy(), filters = [], downInstancePolicy } = options;
     this.#client = client;
     this.#cache = cache;
-    this.#random = client.random;
+    this.#random = internalsOf(client).random;
     this.#strategy = strategy;
     this.#byKey = strategy instanceof WeightedStrategy ? strategy : new WeightedStrategy();
     this.#filters = filters;

@@ -7,8 +7,9 @@
  *   of a removed instance spread over the others. No other key moves.
  * - Weights and hashes are computed once per change of the instances, not per call.
  */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { debugLogger, log, nameOfKind, shareClasses } from 'zookeeper-client-ts/internal';
+import { debugLogger, internalsOf, log, nameOfKind, shareClasses } from 'zookeeper-client-ts/internal';
 import type { ProviderStrategy } from './provider-strategy.ts';
 import type { ServiceInstance } from './service-instance.ts';
 
@@ -113,7 +114,7 @@ function toWeight(given: unknown, instance: ServiceInstance<unknown>, instances:
   const line = `the weight of the instance ${instance.name}/${instance.id} is ${kind}, not a finite number: it counts as the average`;
   const client = clients.get(instances);
   if (client === undefined) log(debugLogger('zookeeper:recipe', 'warn'), 'warn', line);
-  else client.log('alert', () => ({ line, recipe: 'ServiceProvider' }));
+  else internalsOf(client).log('alert', () => ({ line, recipe: 'ServiceProvider' }));
   return undefined;
 }
 

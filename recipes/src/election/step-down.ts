@@ -5,8 +5,9 @@
  * - The signal fires at once, and the znode stays until the election has seen the end of the leader's work.
  * - A caller inside that work does not wait, because it would wait for itself. Any other waits for a limited time.
  */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { CLOSE_MS, workloadOf } from 'zookeeper-client-ts/internal';
+import { CLOSE_MS, internalsOf, workloadOf } from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls, toListenerLimit } from '../call/limited-call.ts';
 import { type RecipeName, toEntry } from '../lifecycle/error-events.ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -86,6 +87,6 @@ export class StepDown {
     await pause(client.clock, runMs + cleanUpMs, waiting.signal);
     if (!this.#isWorking) return await done;
     const what = `${method}() waits no longer for the work, which must return when its signal fires. The next leader still waits`;
-    client.log('notice', () => toEntry(name, { what }));
+    internalsOf(client).log('notice', () => toEntry(name, { what }));
   }
 }

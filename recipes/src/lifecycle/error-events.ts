@@ -1,9 +1,11 @@
 /** How a recipe reports the failures that no caller receives. */
+
 import { type CuratorFramework, hasCode, type LogEntry, type LogFields } from 'zookeeper-client-ts';
 import {
   type EventArgumentsOf,
   EventSource,
   type Habits,
+  internalsOf,
   publishCaught,
   toFailureEntry,
   withHabits,
@@ -60,9 +62,9 @@ export class RecipeEvents<Events extends AnyErrorEvents & EventArgumentsOf<Event
     if (client.lifecycle === 'STOPPED' && hasCode(error, 'CLIENT_CLOSED')) return;
     const origin = incident === undefined ? this.name : toEntry(this.name, incident);
     if (incident === undefined) this.failWaits(error);
-    if (!this.has('error')) return client.reportError(error, origin);
+    if (!this.has('error')) return internalsOf(client).reportError(error, origin);
     publishCaught(error, origin);
-    if (incident !== undefined) client.log('warn', () => toFailureEntry(error, origin, 'heard'));
+    if (incident !== undefined) internalsOf(client).log('warn', () => toFailureEntry(error, origin, 'heard'));
     // `ContextOf` is the rest of these arguments.
     (this as EventSource<AnyErrorEvents>).emit('error', error, ...context);
   }
@@ -73,7 +75,7 @@ export class RecipeEvents<Events extends AnyErrorEvents & EventArgumentsOf<Event
     // Another `error` event might never end.
     const origin = toEntry(this.name, { what, event });
     publishCaught(error, origin);
-    this.#client.log('error', () => toFailureEntry(error, origin, 'full'));
+    internalsOf(this.#client).log('error', () => toFailureEntry(error, origin, 'full'));
   }
 }
 

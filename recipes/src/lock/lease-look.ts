@@ -9,8 +9,9 @@
  *   folder's counter misses some if it has stopped or started anew. A later list misses those that have gone, and one
  *   that is so old that its number seems to be newer than ours.
  */
+
 import { type CuratorFramework, joinPath, type Stat } from 'zookeeper-client-ts';
-import { CLEAN_UP, compareCounters, counterAfter, unlessAborted } from 'zookeeper-client-ts/internal';
+import { compareCounters, counterAfter, internalsOf, unlessAborted } from 'zookeeper-client-ts/internal';
 import { isBefore, lineUp, sequenceIn } from '../ownership/contender-names.ts';
 import { hasLateNumber } from '../ownership/line-order.ts';
 import type { OwnedZnode } from '../ownership/owned-znode.ts';
@@ -43,7 +44,7 @@ class LeaseLook {
   static async take(parts: LookParts, signal: AbortSignal): Promise<LeaseLook> {
     const { client, turnsPath, leasesPath, limit } = parts;
     // A znode that this client has given up, and is still deleting, would pass for another caller's.
-    const cleanUp = client[CLEAN_UP];
+    const cleanUp = internalsOf(client).cleanUp;
     if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
     const [, inLine, stat] = await Promise.all([
       // Without it, a follower could show a lease whose release the program knows of. The reads meet any outage too.

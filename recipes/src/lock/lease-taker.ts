@@ -2,8 +2,16 @@
  * One acquire of a semaphore: waits for its turn, creates its leases, and counts them. A call for one lease that may not wait looks
  * for room instead of a turn. `semaphore.ts` has the layout and the rules.
  */
+
 import { CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
-import { bookkeeping, onAbort, PROTECTED_ID, randomUuid, unlessAborted } from 'zookeeper-client-ts/internal';
+import {
+  bookkeeping,
+  internalsOf,
+  onAbort,
+  PROTECTED_ID,
+  randomUuid,
+  unlessAborted,
+} from 'zookeeper-client-ts/internal';
 import { toMarkedUuid } from '../children/marked-uuid.ts';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { Contender } from '../ownership/contender.ts';
@@ -243,7 +251,7 @@ export class LeaseTaker implements LeaseWaiter {
     const { quantity, signal } = this.#request;
     const mode = CreateMode.EPHEMERAL_SEQUENTIAL;
     const options = { mode, data, containers: true, protect: true, storingStat: true, signal } as const;
-    const mark = () => exclusion && { [PROTECTED_ID]: toMarkedUuid(randomUuid(client.random)) };
+    const mark = () => exclusion && { [PROTECTED_ID]: toMarkedUuid(randomUuid(internalsOf(client).random)) };
     const list = async (): Promise<readonly string[]> => {
       const listing = childrenOf(client, this.#leasesPath, { signal });
       // A semaphore mutex looks for rivals when it joins the line.

@@ -1,6 +1,7 @@
 /** One `acquire` or `tryAcquire` of a lock: its time limit, its span, a drain's consent, and an error that names the holder. */
+
 import { ClientClosedError, ConnectionLossError, type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
-import { withJson, workloadOf } from 'zookeeper-client-ts/internal';
+import { internalsOf, withJson, workloadOf } from 'zookeeper-client-ts/internal';
 import {
   type AcquireOptions,
   type AcquireTimeoutError,
@@ -107,7 +108,9 @@ export async function readContender(
   try {
     const { data: stored, stat } = await client.getData(znode, { decompressed: false });
     // Its owner may not compress although we do.
-    const data = await client.decompress(znode, stored).catch(() => stored);
+    const data = await internalsOf(client)
+      .decompress(znode, stored)
+      .catch(() => stored);
     return withJson(toContender(znode, data, stat));
   } catch (error) {
     if (hasCode(error, 'NO_NODE')) return undefined;

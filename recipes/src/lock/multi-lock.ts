@@ -11,9 +11,11 @@
  * - One deadline covers all locks. The first failure releases the acquired locks in reverse order. (Curator gives the
  *   whole time to each, and after an exception goes on acquiring the rest.)
  */
+
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
 import {
   checkOptions,
+  internalsOf,
   nameOfKind,
   optionNames,
   shareClasses,
@@ -189,7 +191,8 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     return runHolding(this.#scopesOf(handles), () => lock[method]({ signal }));
   }
 
-  readonly #report = (error: unknown): void => this.#client.reportError(error, { recipe: 'InterProcessMultiLock' });
+  readonly #report = (error: unknown): void =>
+    internalsOf(this.#client).reportError(error, { recipe: 'InterProcessMultiLock' });
 }
 
 /** The single handles behind `held`. */

@@ -11,7 +11,7 @@
  */
 
 import { CreateMode, type CuratorFramework, hasCode, joinPath, nameOf, ZooKeeperError } from 'zookeeper-client-ts';
-import { REPEATABLE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import { internalsOf, REPEATABLE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { Line } from '../ownership/line.ts';
@@ -93,7 +93,7 @@ export class InterProcessReadWriteLock {
 
   async #downgrade(writing: Ownership, { signal }: Entry): Promise<OwnedZnode> {
     // The name is unique, so we can find and delete the znode even after a lost reply.
-    const uuid = randomUuid(this.#client.random);
+    const uuid = randomUuid(internalsOf(this.#client).random);
     const sequence = writing.path.slice(writing.path.lastIndexOf(WRITER) + WRITER.length);
     // Where the counter has stopped, czxids order the line, and the reader would lose the writer's place.
     if (isLate(Number(sequence)))
@@ -102,7 +102,7 @@ export class InterProcessReadWriteLock {
     Line.of(this.#client, this.path)?.noteDowngrade(nameOf(writing.path));
     const create = writing.op.create(path, {
       mode: CreateMode.EPHEMERAL,
-      data: this.#data ?? this.#client.lockData,
+      data: this.#data ?? internalsOf(this.#client).lockData,
     });
     try {
       await writing.transaction([create], { signal, ...REPEATABLE }).catch((error: unknown) => {
@@ -118,7 +118,7 @@ export class InterProcessReadWriteLock {
       return new OwnedZnode(this.#client, { path, stat }, { id: '', token: writing.token });
     } catch (error) {
       await deleteNowOrLater(this.#client, path).catch((failure) =>
-        this.#client.reportError(failure, { recipe: 'InterProcessReadWriteLock', path }),
+        internalsOf(this.#client).reportError(failure, { recipe: 'InterProcessReadWriteLock', path }),
       );
       throw error;
     }

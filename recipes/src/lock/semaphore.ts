@@ -26,6 +26,7 @@ import {
   checkMethods,
   checkOptions,
   type EventName,
+  internalsOf,
   Listenable,
   type ListenerOf,
   optionNames,
@@ -102,7 +103,7 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
     this.#calls = new LimitedCalls(client, path);
     this.#isFixed = typeof maxLeases === 'number';
     this.#limit = typeof maxLeases === 'number' ? { getCount: () => maxLeases, on: () => () => undefined } : maxLeases;
-    this.#data = snapshot(data) ?? client.lockData;
+    this.#data = snapshot(data) ?? internalsOf(client).lockData;
   }
 
   /**

@@ -1,6 +1,7 @@
 /** The current value of a model, for code that can't wait for it. */
+
 import { ClientClosedError, type CuratorFramework } from 'zookeeper-client-ts';
-import { inBackground, unlessAborted } from 'zookeeper-client-ts/internal';
+import { inBackground, internalsOf, unlessAborted } from 'zookeeper-client-ts/internal';
 
 /** What `live` resolves to. It follows its znode until it is closed, or its client is. */
 export interface Live<T> extends Disposable {
@@ -28,6 +29,6 @@ export async function follow<T>(
   const live = { value: first.value, close, [Symbol.dispose]: close };
   inBackground(async () => {
     for (let next = await iterator.next(); !next.done; next = await iterator.next()) live.value = next.value;
-  }).catch((error: unknown) => client.reportError(error, { recipe: 'model', path }));
+  }).catch((error: unknown) => internalsOf(client).reportError(error, { recipe: 'model', path }));
   return live;
 }

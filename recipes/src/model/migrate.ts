@@ -8,6 +8,7 @@
  * version of the record that preceded the step. So the record alone says what is done, after any crash or lost reply. The
  * lock only keeps instances from running the same step at the same time.
  */
+
 import {
   type CuratorFramework,
   hasCode,
@@ -19,6 +20,7 @@ import {
 } from 'zookeeper-client-ts';
 import {
   describeRejection,
+  internalsOf,
   isAskedToStop,
   isOutage,
   nameOfKind,
@@ -153,7 +155,7 @@ class Migration {
   /** The call's limit ends only the wait for the release. */
   #release(held: Ownership): Promise<void> {
     return held.release({ signal: this.#signal }).catch((error: unknown) => {
-      if (!this.#signal.aborted) this.#client.reportError(error, { recipe: 'migrate', path: this.#path });
+      if (!this.#signal.aborted) internalsOf(this.#client).reportError(error, { recipe: 'migrate', path: this.#path });
     });
   }
 
@@ -184,7 +186,7 @@ class Migration {
   async #apply(step: MigrationStep, record: MigrationRecord, held: Ownership, signal: AbortSignal): Promise<void> {
     const recording = this.#toRecording(record, { name: step.name, token: String(held.token) });
     let last = { refusal: '', count: 0 };
-    const { stateChanges } = this.#client;
+    const { stateChanges } = internalsOf(this.#client);
     try {
       await untilWon(this.#client, [], signal, async (_hasTurn, contest) => {
         const running = callHolder({ client: this.#client, path: this.#path, held }, () => step.run({ signal }));
@@ -205,7 +207,7 @@ class Migration {
           const refusal = JSON.stringify([error.operationCodes, ops.map((op) => [op.path, op.version])]);
           last = { refusal, count: refusal === last.refusal ? last.count + 1 : 1 };
           if (last.count === SAME_REFUSALS_MAX) throw error;
-          const { namespace } = this.#client.watchScope;
+          const { namespace } = internalsOf(this.#client).watchScope;
           const refused = ops.filter(({ kind, path }) => kind !== 'create' && namespace.toServer(path) === error.path);
           // The children that a turn needs would prevent a deletion.
           if (error.code === 'BAD_VERSION' && refused.every(({ kind }) => kind !== 'delete'))
@@ -215,7 +217,7 @@ class Migration {
         return { value: undefined };
       });
     } catch (cause) {
-      const hadOutage = !canWrite(this.#client) || this.#client.stateChanges !== stateChanges;
+      const hadOutage = !canWrite(this.#client) || internalsOf(this.#client).stateChanges !== stateChanges;
       // The record says later whether a transaction without a reply was applied.
       if (signal.aborted || (isOutage(cause) && hadOutage)) throw cause;
       throw new MigrationError(this.#path, step.name, `failed: ${describeRejection(cause)}`, cause);

@@ -3,8 +3,9 @@
  * confirmed for up to {@link NEW_MS}, and gets its watch then, or at the first doubt about the connection. So a deletion by hand is noticed that much later. The end
  * of a session is not: the lease guards against that.
  */
+
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { ChurnMap, startOwnTimer } from 'zookeeper-client-ts/internal';
+import { ChurnMap, internalsOf, startOwnTimer } from 'zookeeper-client-ts/internal';
 import { LeaseWatch } from './lease-watch.ts';
 import type { Cover } from './owned-znode.ts';
 
@@ -68,7 +69,7 @@ export class DeferredWatch implements Cover {
   }
 
   shows(): boolean {
-    return this.#all.has(this) && this.#all.client.stateChanges === this.#stateChanges;
+    return this.#all.has(this) && internalsOf(this.#all.client).stateChanges === this.#stateChanges;
   }
 
   stop(): void {

@@ -2,6 +2,7 @@ import type { CuratorFramework, Stat } from 'zookeeper-client-ts';
 import {
   bookkeeping,
   IS_OURS,
+  internalsOf,
   isSessionOver,
   isTransient,
   ONE_ATTEMPT,
@@ -25,7 +26,7 @@ export async function deleteNowOrLater(
   // A closed client has closed its session, and the server has deleted its ephemerals with it.
   if (client.lifecycle === 'STOPPED') return;
   try {
-    const { operationTimeoutMs: timeoutMs } = client;
+    const { operationTimeoutMs: timeoutMs } = internalsOf(client);
     const isUsual = timeoutMs === undefined && isOurs === undefined;
     await bookkeeping(client).delete(path, isUsual ? NOW_OR_LATER : { ...NOW_OR_LATER, timeoutMs, [IS_OURS]: isOurs });
   } catch (error) {

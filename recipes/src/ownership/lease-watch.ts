@@ -2,8 +2,9 @@
  * Notifies a client's ownerships when they may have ended: at each change of the client's state, and when its lease
  * or its grace ends. They share one timer and one set of listeners, which exist only while something is held.
  */
+
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { EventSource, getOrCreate, listenTo, startOwnTimer } from 'zookeeper-client-ts/internal';
+import { EventSource, getOrCreate, internalsOf, listenTo, startOwnTimer } from 'zookeeper-client-ts/internal';
 
 const watches = new WeakMap<CuratorFramework, LeaseWatch>();
 
@@ -12,7 +13,7 @@ const GRACE_POLL_MS = 1000;
 
 /** Whether the client's ownerships last only until its `graceEnd`. */
 export const needsGrace = (client: CuratorFramework): boolean =>
-  client.state === undefined || client.state === 'READ_ONLY' || client.isErrorState(client.state);
+  client.state === undefined || client.state === 'READ_ONLY' || internalsOf(client).isErrorState(client.state);
 
 export class LeaseWatch {
   readonly #client: CuratorFramework;
@@ -24,7 +25,7 @@ export class LeaseWatch {
 
   private constructor(client: CuratorFramework) {
     this.#client = client;
-    this.#events = new EventSource(undefined, (error) => client.reportError(error));
+    this.#events = new EventSource(undefined, (error) => internalsOf(client).reportError(error));
   }
 
   static of(client: CuratorFramework): LeaseWatch {
@@ -38,7 +39,7 @@ export class LeaseWatch {
       this.#subscriptions = [
         client.on('state', this.#checkAll),
         client.on('lifecycle', this.#checkAll),
-        client.onGraceCancelled(this.#checkAll),
+        internalsOf(client).onGraceCancelled(this.#checkAll),
       ];
     }
     const remove = listenTo(this.#events, 'doubt', check);
@@ -62,7 +63,11 @@ export class LeaseWatch {
     const client = this.#client;
     const { clock } = client;
     // A client drops its connection when the proof of its lease ends. Without a connection, only this timer notices that.
-    const endAt = needsGrace(client) ? client.graceEnd : client.connected ? Number.POSITIVE_INFINITY : client.proofEnd;
+    const endAt = needsGrace(client)
+      ? internalsOf(client).graceEnd
+      : client.connected
+        ? Number.POSITIVE_INFINITY
+        : internalsOf(client).proofEnd;
     const polls = endAt < Number.POSITIVE_INFINITY;
     const dueAt = polls ? Math.min(endAt, clock.now() + GRACE_POLL_MS) : client.leaseEnd;
     if (this.#dueAt <= dueAt) return;

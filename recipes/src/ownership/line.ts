@@ -11,8 +11,9 @@
  * A waiter looks ahead: when the second contender before it goes, it checks the rest while the first still holds. The
  * release of the first then grants without a request.
  */
+
 import { type CuratorFramework, hasCode, joinPath, parentOf } from 'zookeeper-client-ts';
-import { ChurnMap, getOrCreate, unlessAborted } from 'zookeeper-client-ts/internal';
+import { ChurnMap, getOrCreate, internalsOf, unlessAborted } from 'zookeeper-client-ts/internal';
 import { type Children, listExisting, NO_CHILDREN } from '../requests/listing.ts';
 import { areGone } from '../requests/reader.ts';
 import { CallOrder } from './call-order.ts';
@@ -187,7 +188,7 @@ export class Line {
       throw error;
     };
     const onChildren = ({ children, stat }: Children): KnownList | Promise<KnownList> => {
-      const [line, { stateChanges }] = [this.#naming.lineUp(children), this.#client];
+      const [line, { stateChanges }] = [this.#naming.lineUp(children), internalsOf(this.#client)];
       if (!needsCzxids(line, stat)) return onLine(line, stateChanges);
       const statOf = (name: string) => this.#client.checkExists(joinPath(this.#path, name));
       return byCzxids(line, statOf).then((ordered) => onLine(ordered, stateChanges), fail);
@@ -201,7 +202,7 @@ export class Line {
   }
 
   get #list(): KnownList | undefined {
-    return this.#latest?.stateChanges === this.#client.stateChanges ? this.#latest.list : undefined;
+    return this.#latest?.stateChanges === internalsOf(this.#client).stateChanges ? this.#latest.list : undefined;
   }
 
   #forget(): void {

@@ -9,15 +9,16 @@
  * - The znodes of one join are made in one transaction. So all lines agree on the order of two joins.
  * - Nobody fails for another's sake: after a refusal, each goes alone.
  */
+
 import { type CuratorFramework, hasCode, isZooKeeperError } from 'zookeeper-client-ts';
 import {
   bookkeeping,
-  type CreatedTogether,
+  type CreatedBatch,
+  type EphemeralBatches,
   getOrCreate,
+  internalsOf,
   isOutage,
   type NewChild,
-  TOGETHER,
-  type Together,
 } from 'zookeeper-client-ts/internal';
 import { type BatchLimits, toBatches } from '../requests/batches.ts';
 import { mayReadTogether, tryReadTogether } from '../requests/reader.ts';
@@ -80,22 +81,26 @@ const batchers = new WeakMap<CuratorFramework, LockBatcher>();
 
 export class LockBatcher {
   readonly #client: CuratorFramework;
-  readonly #together: Together;
+  readonly #ephemerals: EphemeralBatches;
   readonly #folders = new KnownFolders();
   readonly #newZnodes: NewZnodes;
   readonly #batches: TurnBatches;
   #joins: Join[] = [];
   #leaves: Leave[] = [];
 
-  private constructor(client: CuratorFramework, together: Together) {
+  private constructor(client: CuratorFramework, ephemerals: EphemeralBatches) {
     this.#client = client;
-    this.#together = together;
+    this.#ephemerals = ephemerals;
     this.#newZnodes = new NewZnodes(client);
     this.#batches = new TurnBatches(client, () => this.#flush());
   }
 
   static of(client: CuratorFramework): LockBatcher {
-    return getOrCreate(batchers, client, () => new LockBatcher(client, bookkeeping(client)[TOGETHER]));
+    return getOrCreate(
+      batchers,
+      client,
+      () => new LockBatcher(client, internalsOf(bookkeeping(client)).ephemeralBatches),
+    );
   }
 
   /** One attempt, in the order of `lines`. If it rejects, no znode stays behind. A sent request outlasts the signal. */
@@ -160,10 +165,10 @@ export class LockBatcher {
 
   /** Settles all joins. @param toRead the folders to list together */
   async #create(joins: readonly Join[], children: readonly Child[], toRead: readonly string[]): Promise<void> {
-    const { stateChanges } = this.#client;
-    let replies: [CreatedTogether, ReadonlySet<string> | undefined];
+    const { stateChanges } = internalsOf(this.#client);
+    let replies: [CreatedBatch, ReadonlySet<string> | undefined];
     try {
-      const creating = this.#together.create(children);
+      const creating = this.#ephemerals.create(children);
       const listing = toRead.length === 0 ? undefined : this.#findOnlyChildren(toRead);
       replies = await this.#batches.pass(Promise.all([creating, listing]), joins.length);
     } catch (error) {
@@ -229,17 +234,20 @@ export class LockBatcher {
 
   async #sendLeaves(leaves: readonly Leave[]): Promise<void> {
     const client = this.#client;
-    const emptied = leaves.filter(({ known }) => this.#together.mayDeleteFolders && known.leave());
+    const emptied = leaves.filter(({ known }) => this.#ephemerals.mayDeleteFolders && known.leave());
     const paths = leaves.map(({ path }) => path);
     const folders = emptied.map(({ known }) => known.path);
     try {
-      await this.#batches.pass(this.#together.delete(paths, folders, client.operationTimeoutMs), leaves.length);
+      await this.#batches.pass(
+        this.#ephemerals.delete(paths, folders, internalsOf(client).operationTimeoutMs),
+        leaves.length,
+      );
       for (const { resolve } of leaves) resolve(undefined);
     } catch (error) {
       for (const leave of leaves) {
         const deleted = this.#leaveAlone(leave, emptied.includes(leave));
         // The caller has waited long enough for a silent server.
-        if (isOutage(error)) deleted.catch((failure: unknown) => client.reportError(failure));
+        if (isOutage(error)) deleted.catch((failure: unknown) => internalsOf(client).reportError(failure));
         leave.resolve(isOutage(error) ? undefined : deleted);
       }
     }
@@ -250,7 +258,10 @@ export class LockBatcher {
     const deleted = deleteNowOrLater(this.#client, path);
     if (!deletesFolder) return await deleted;
     const keep = (error: unknown) => known.note(!hasCode(error, 'NO_NODE'));
-    await Promise.all([deleted, this.#together.delete([], [known.path], this.#client.operationTimeoutMs).catch(keep)]);
+    await Promise.all([
+      deleted,
+      this.#ephemerals.delete([], [known.path], internalsOf(this.#client).operationTimeoutMs).catch(keep),
+    ]);
   }
 }
 

@@ -8,8 +8,9 @@
  * - A list that has stepped aside has one znode, which grants nothing. See `list-patience.ts`.
  * - The last check and the grant share one tick.
  */
+
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { CLEAN_UP, unlessAborted } from 'zookeeper-client-ts/internal';
+import { internalsOf, unlessAborted } from 'zookeeper-client-ts/internal';
 import { AGAIN, done, type Next, PAUSE, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
 import { turnToStart } from '../waiting/starts.ts';
 import { ListPatience } from './list-patience.ts';
@@ -176,7 +177,7 @@ export class LockNodes {
   async #isStillTaken(signal: AbortSignal): Promise<boolean> {
     const client = this.#client;
     // A znode that this client has given up, and is still deleting, would pass for another contender.
-    const cleanUp = client[CLEAN_UP];
+    const cleanUp = internalsOf(client).cleanUp;
     if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
     const doubted = this.#hasLooked ? [] : this.#nodes.filter((node) => wasTaken(client, node));
     this.#hasLooked = true;

@@ -1,6 +1,7 @@
 /** How a contender names its znode, and which children it counts: Curator's way, or that of an older program. */
+
 import { type CreatedZnode, CreateMode, type CuratorFramework, joinPath } from 'zookeeper-client-ts';
-import { bookkeeping, PROTECTED_ID, randomUuid } from 'zookeeper-client-ts/internal';
+import { bookkeeping, internalsOf, PROTECTED_ID, randomUuid } from 'zookeeper-client-ts/internal';
 import { toMarkedUuid } from '../children/marked-uuid.ts';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import {
@@ -57,7 +58,8 @@ export function namingOf(client: CuratorFramework, path: string, options: Naming
     return refuseRivalsOfLine({ client, path, signal }, strangers, { hasLease }).then(reportOthers);
   };
   const isMarked = options.neverDowngrades || isElection;
-  const newId = () => (isMarked ? toMarkedUuid(randomUuid(client.random)) : randomUuid(client.random));
+  const newId = () =>
+    isMarked ? toMarkedUuid(randomUuid(internalsOf(client).random)) : randomUuid(internalsOf(client).random);
   if (plainName === undefined) {
     const mode = CreateMode.EPHEMERAL_SEQUENTIAL;
     const create = (signal: AbortSignal) =>

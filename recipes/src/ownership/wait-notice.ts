@@ -2,8 +2,9 @@
  * Logs whom a long wait is for. A holder that was killed keeps its znode until its session times out, and its successor
  * would seem to hang. The line costs no request, and a client logs it once for each path.
  */
+
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { getOrCreate, namesFolder, startOwnTimer } from 'zookeeper-client-ts/internal';
+import { getOrCreate, internalsOf, namesFolder, startOwnTimer } from 'zookeeper-client-ts/internal';
 
 const NOTICE_AFTER_MS = 3_000;
 /** Paths are unbounded in number. Beyond this count, a line may be repeated. */
@@ -66,7 +67,7 @@ export class WaitNotice {
     if (++noticed.linesInMinute > LINES_A_MINUTE_MAX) return;
     if (paths.size === PATHS_MAX) paths.clear();
     paths.add(path);
-    client.log('notice', () => {
+    internalsOf(client).log('notice', () => {
       const { what, hasNoHint } = this.#describe();
       const seconds = Math.ceil(client.zookeeper.sessionTimeoutMs / 1_000);
       // The host of a folder sees a death at once.

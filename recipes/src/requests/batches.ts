@@ -1,6 +1,7 @@
 /** The one way to split work into requests. Each fits the client's `frameBytesMax`, and so does the reply to a write. */
+
 import type { Acl, CuratorFramework } from 'zookeeper-client-ts';
-import { FRAME_LIMITS, type FrameLimits, REPLY_BYTES } from 'zookeeper-client-ts/internal';
+import { type FrameLimits, internalsOf, REPLY_BYTES } from 'zookeeper-client-ts/internal';
 
 /** An operation of a transaction or a multiRead, as far as its size depends on it. */
 export interface SizedOp {
@@ -99,7 +100,7 @@ function* splitBy<Item>(
 const minus = (room: readonly number[], sizes: readonly number[]): number[] =>
   room.map((left, index) => left - (sizes[index] ?? 0));
 
-export const frameLimitsOf = (client: CuratorFramework): FrameLimits => client[FRAME_LIMITS];
+export const frameLimitsOf = (client: CuratorFramework): FrameLimits => internalsOf(client).frameLimits;
 
 const roomBeside = (frame: FrameLimits, ops: readonly SizedOp[]): number[] =>
   minus([frame.requestBytesMax - HEADER_BYTES, frame.replyBytesMax - HEADER_BYTES], bytesOf(frame, ops));

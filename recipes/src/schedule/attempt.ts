@@ -3,6 +3,7 @@
 import { type CuratorFramework, type LogEntry, OperationTimeoutError } from 'zookeeper-client-ts';
 import {
   callHandler,
+  internalsOf,
   publishWork,
   startHandlerLimit,
   type TimedHandler,
@@ -173,7 +174,7 @@ export class Attempt {
     const durationMs = this.#elapsedMs;
     const wasInterrupted = this.#leadership.signal.aborted;
     interrupt?.();
-    client.reportError(thrown, aboutTick(path, this.#state.open));
+    internalsOf(client).reportError(thrown, aboutTick(path, this.#state.open));
     return wasInterrupted ? { outcome: 'interrupted', durationMs } : { outcome: 'failed', durationMs, thrown };
   }
 
@@ -189,7 +190,7 @@ export class Attempt {
         const harm = inside.isHeld(this.#leadership) ? 'and holds up later ticks' : 'and has not obeyed its signal';
         const { line } = aboutTick(path, open, `has been running for ${Math.round(elapsedMs / 1_000)} s, ${harm}`);
         const error = new RecipeStateError(`${line}: timeoutMs can limit it`, { path });
-        client.reportError(error, aboutTick(path, open, `is late in attempt ${open.attempts + 1}`));
+        internalsOf(client).reportError(error, aboutTick(path, open, `is late in attempt ${open.attempts + 1}`));
         const { name, message } = error;
         // The stored error only informs readers, so the run goes on without it.
         await store({ name, message, at: begun.startedAt + elapsedMs, by: open.runBy }, signal).catch(() => undefined);
@@ -198,7 +199,7 @@ export class Attempt {
     };
     // The loop also rejects when the client is closed, which `reportError` ignores.
     await new RecipeLoop(client, path).run(step, { signal, needs: 'nothing' }).catch((error: unknown) => {
-      if (error !== signal.reason) client.reportError(error, { recipe: 'schedule', path });
+      if (error !== signal.reason) internalsOf(client).reportError(error, { recipe: 'schedule', path });
     });
   }
 }

@@ -3,8 +3,9 @@
  *
  * The list is a property of `process`, so a module that is loaded anew finds it, and each simulated process has its own.
  */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { getOrCreate } from 'zookeeper-client-ts/internal';
+import { getOrCreate, internalsOf } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 
 /** Other copies of the package read it too. */
@@ -24,7 +25,7 @@ const SCHEDULES = Symbol.for('curator-ts.started-schedules');
 export function noteInstance(client: CuratorFramework, path: string, id: string): () => void {
   const schedules: Schedules = Reflect.get(process, SCHEDULES) ?? { byClient: new WeakMap(), counts: new Map() };
   Reflect.set(process, SCHEDULES, schedules);
-  const { connection, namespace } = client.watchScope;
+  const { connection, namespace } = internalsOf(client).watchScope;
   const key = namespace.toServer(path);
   const paths = getOrCreate(schedules.byClient, connection, () => new Set<string>());
   if (paths.has(key)) {
@@ -63,7 +64,7 @@ function count(
     const line =
       `two clients of this process run the schedule at ${path}, and the first keeps its ticks. After a hot reload, close ` +
       'the earlier client. In a test with several instances, give each its own id';
-    client.log('alert', () => ({ line, recipe: 'schedule', path }));
+    internalsOf(client).log('alert', () => ({ line, recipe: 'schedule', path }));
   }
   return () => {
     const left = (counts.get(name) ?? 1) - 1;

@@ -6,8 +6,9 @@
  * - A claim is stored before its member, and deleted after it. So a member without a claim is one that stores none.
  * - A claim that the server won't let us replace is deleted. The others then go by the plan.
  */
+
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { describeFailure, isRefused, isTransient, readFailure } from 'zookeeper-client-ts/internal';
+import { describeFailure, internalsOf, isRefused, isTransient, readFailure } from 'zookeeper-client-ts/internal';
 import { type Claim, claimsPathOf, fromClaimLabel, toClaimLabel, toKeyList } from './layout.ts';
 import { type FolderOptions, ListFolder } from './list-folder.ts';
 
@@ -74,7 +75,7 @@ export class Claims {
       const line =
         `shards ${path}: keys may be handed to an instance that has crashed. Let this client read, create and delete ` +
         `znodes in ${this.folder.path}: ${describeFailure(readFailure(error))}`;
-      if (this.#state === 'used') this.#client.log('warn', () => ({ line, recipe: 'shards', path }));
+      if (this.#state === 'used') internalsOf(this.#client).log('warn', () => ({ line, recipe: 'shards', path }));
       this.#state = 'refused';
       this.#all = new Map();
       await this.folder.withdraw();

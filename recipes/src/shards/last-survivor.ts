@@ -1,5 +1,7 @@
 /** Warns if one instance could not hold all its keys. It must when it is the first to start, or the last to survive. */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { done, RecipeLoop } from '../waiting/recipe-loop.ts';
 import { lockPathOf } from './layout.ts';
 
@@ -14,7 +16,7 @@ export function warnIfTooMany(
   signal: AbortSignal,
 ): Promise<boolean> {
   const step = async () => {
-    const { root } = client.watchScope.namespace;
+    const { root } = internalsOf(client).watchScope.namespace;
     const paths = keys.map((key) => `${root}${lockPathOf(path, key)}/${LOCK_NAME}`);
     const { count, bytesMax } = await client.zookeeper.countFitting(paths);
     if (count === paths.length) return done(false);
@@ -22,7 +24,7 @@ export function warnIfTooMany(
       `shards ${path}: one instance can hold only about ${count} of the ${paths.length} keys. If only one instance is left, ` +
       `the other keys will have no owner. On Apache's servers, a session's ephemeral paths are limited to ${bytesMax} bytes. ` +
       'Use fewer or shorter keys, or raise jute.maxbuffer on all servers and then frameBytesMax';
-    client.log('alert', () => ({ line, recipe: 'shards', path }));
+    internalsOf(client).log('alert', () => ({ line, recipe: 'shards', path }));
     return done(true);
   };
   return new RecipeLoop(client, path).run(step, { signal }).catch(() => false);

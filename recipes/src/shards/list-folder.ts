@@ -4,8 +4,9 @@
  *
  * What must always hold: each znode that this instance may have created is deleted when it leaves.
  */
+
 import { CreateMode, type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
-import { tryTransaction } from 'zookeeper-client-ts/internal';
+import { internalsOf, tryTransaction } from 'zookeeper-client-ts/internal';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
@@ -52,8 +53,8 @@ export class ListFolder {
   /** Sorted by uuid, and none twice. @throws NoNodeError */
   async list(): Promise<Listed[]> {
     // Servers that were restored from a backup may show an earlier state, and fire no watch for that.
-    if (this.#stateChanges !== this.#client.stateChanges) this.doubt();
-    this.#stateChanges = this.#client.stateChanges;
+    if (this.#stateChanges !== internalsOf(this.#client).stateChanges) this.doubt();
+    this.#stateChanges = internalsOf(this.#client).stateChanges;
     if (!this.#watches.has(this.path)) this.#note(await this.#watches.children(this.path, this.#options.signal));
     return [...new Map(this.#listed.map((each) => [each.uuid, each])).values()];
   }

@@ -1,6 +1,7 @@
 /** One instance's reads and writes of the head and the members. It sends requests only after an event or a reconnect. */
+
 import { type CuratorFramework, hasCode, type Stat } from 'zookeeper-client-ts';
-import { REPEATABLE } from 'zookeeper-client-ts/internal';
+import { internalsOf, REPEATABLE } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { HEAD, keysPathOf, LAYOUT_VERSION, membersPathOf, versionOf } from './layout.ts';
@@ -32,8 +33,8 @@ export class Roster {
   /** Reads what has changed. Undefined if znodes were missing, and have been created. */
   async read(): Promise<View | undefined> {
     // Servers that were restored from a backup may show an earlier state, and fire no watch for that.
-    if (this.#stateChanges !== this.#client.stateChanges) this.#watches.doubt(this.#path);
-    this.#stateChanges = this.#client.stateChanges;
+    if (this.#stateChanges !== internalsOf(this.#client).stateChanges) this.#watches.doubt(this.#path);
+    this.#stateChanges = internalsOf(this.#client).stateChanges;
     try {
       const { data, stat: head } = await this.#readHead();
       if (data.length === 0) return await this.#create(head);

@@ -2,8 +2,9 @@
  * Knows whose work runs in one instance, and reports it as events, log lines and diagnostics messages. Thousands of keys
  * may start or stop for one reason, so they share their lines and events.
  */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { ChurnMap, publishWork, type WorkMessage } from 'zookeeper-client-ts/internal';
+import { ChurnMap, internalsOf, publishWork, type WorkMessage } from 'zookeeper-client-ts/internal';
 import { type RecipeEvents, toEntry } from '../lifecycle/error-events.ts';
 import { explanations, type OwnershipLostReason } from '../ownership/ownership.ts';
 import { isDeliberate } from '../ownership/ownership-log.ts';
@@ -71,7 +72,7 @@ export class RunLog {
 
   onPlan({ plan, members }: Planned, uuid: string): void {
     const { name } = this.#events;
-    this.#client.log('info', () => {
+    internalsOf(this.#client).log('info', () => {
       const share = [...plan.values()].filter((member) => member.uuid === uuid).length;
       const what = `${this.#id} is to own ${share} of ${plan.size} keys, among ${members.length} instances`;
       return toEntry(name, { what, id: this.#id });
@@ -79,7 +80,7 @@ export class RunLog {
     const uneven = wantsEven({ uuid }) ? members.find((member) => !wantsEven(member)) : undefined;
     if (uneven !== undefined && !this.#isUneven) {
       const what = `the shares are not even until all instances have even: true, and ${JSON.stringify(uneven.id)} has not`;
-      this.#client.log('warn', () => toEntry(name, { what }));
+      internalsOf(this.#client).log('warn', () => toEntry(name, { what }));
     }
     this.#isUneven = uneven !== undefined;
   }
@@ -156,7 +157,9 @@ export class RunLog {
     if (news === undefined) return;
     this.#news = undefined;
     for (const [what, keys] of news)
-      this.#client.log('warn', () => toEntry(this.#events.name, { what: `the work for ${toPhrase(keys)} ${what}` }));
+      internalsOf(this.#client).log('warn', () =>
+        toEntry(this.#events.name, { what: `the work for ${toPhrase(keys)} ${what}` }),
+      );
     if (this.#events.has('ownedKeysChanged')) this.#events.emit('ownedKeysChanged', this.ownedKeys);
   };
 

@@ -1,8 +1,10 @@
 /** Spreads keys over the instances of a service, so that each key has one owner. */
+
 import { type CuratorFramework, InvalidArgumentError } from 'zookeeper-client-ts';
 import {
   checkOptions,
   type EventName,
+  internalsOf,
   type Listenable,
   type ListenerOf,
   nameOfKind,
@@ -118,7 +120,8 @@ export function shards(
 ): ShardsHandle {
   checkRecipe(client, path);
   checkOptions('shards(client, path, options, work)', options, OPTIONS);
-  const { id = Buffer.from(client.lockData).toString().slice(0, ID_LENGTH_MAX), settleMs = SETTLE_MS } = options;
+  const { id = Buffer.from(internalsOf(client).lockData).toString().slice(0, ID_LENGTH_MAX), settleMs = SETTLE_MS } =
+    options;
   if (typeof id !== 'string') throw new InvalidArgumentError('id', `a text is needed, not ${nameOfKind(id)}`);
   if (id.length > ID_LENGTH_MAX)
     throw new InvalidArgumentError('id', `it has ${id.length} characters: shorten it to ${ID_LENGTH_MAX}`);

@@ -10,6 +10,7 @@
  * - One client's changes to one znode take turns, even through different objects, so only different clients conflict. A
  *   change never waits for a lock during its turn: the lock's holder may be waiting for that turn.
  */
+
 import {
   BadVersionError,
   type CuratorFramework,
@@ -18,7 +19,7 @@ import {
   type RetryPolicy,
   type Stat,
 } from 'zookeeper-client-ts';
-import { checkOptions, optionNames, withJson, workloadOf } from 'zookeeper-client-ts/internal';
+import { checkOptions, internalsOf, optionNames, withJson, workloadOf } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, checkTimeout } from '../call/acquire-timeout.ts';
 import { type CallLimit, LimitedCalls, READ, type RequestTerms } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
@@ -254,7 +255,7 @@ export class AtomicZnode<T, Missing> {
       // Losing the lock is harmless: it only reduces conflicts. The version check protects the value.
       return await this.#tryUnder(retry, request);
     } finally {
-      await held.release().catch((error: unknown) => this.#client.reportError(error, { path: this.path }));
+      await held.release().catch((error: unknown) => internalsOf(this.#client).reportError(error, { path: this.path }));
     }
   }
 
@@ -263,7 +264,8 @@ export class AtomicZnode<T, Missing> {
   }
 
   async #tryWithRetries(retry: RetryPolicy, request: ChangeRequest<T, Missing>) {
-    const { clock, random } = this.#client;
+    const { clock } = this.#client;
+    const { random } = internalsOf(this.#client);
     const startedAt = clock.now();
     const { contest, signal } = request;
     for (let tries = 1; ; tries++) {

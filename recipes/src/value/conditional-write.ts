@@ -23,6 +23,7 @@
  * refused because of the mark, it was applied before. The outcome is unknown only if the retry policy ends before a
  * reply, or the session ends and takes the mark with it. Even then, the version prevents a second write.
  */
+
 import {
   ConnectionLossError,
   type CuratorFramework,
@@ -36,7 +37,15 @@ import {
   ZooKeeperError,
   type Zxid,
 } from 'zookeeper-client-ts';
-import { ANY_VERSION, FATE, newFate, REPEATABLE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
+import {
+  ANY_VERSION,
+  FATE,
+  internalsOf,
+  newFate,
+  REPEATABLE,
+  randomUuid,
+  shareClasses,
+} from 'zookeeper-client-ts/internal';
 import { keepValue } from '../container/keep-znode.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { GateClosed } from './contest.ts';
@@ -146,7 +155,7 @@ async function writeMarked(client: CuratorFramework, path: string, write: Condit
 }
 
 const newMark = (client: CuratorFramework, path: string): string =>
-  joinPath(path, `_c_${randomUuid(client.random)}-write`);
+  joinPath(path, `_c_${randomUuid(internalsOf(client).random)}-write`);
 
 /** @param unpinning further operations of the transaction */
 async function writeOnce(
@@ -228,4 +237,4 @@ const unknownOutcome = (path: string): ConnectionLossError =>
   new ConnectionLossError(`the session ended before it was known whether this was written: ${path}`, { path });
 
 const cleanUp = (client: CuratorFramework, mark: string): Promise<void> =>
-  deleteNowOrLater(client, mark).catch((error: unknown) => client.reportError(error));
+  deleteNowOrLater(client, mark).catch((error: unknown) => internalsOf(client).reportError(error));

@@ -12,8 +12,9 @@
  *   holds nobody up for longer.
  * - A refusal or an outage in the line is not an error. The write goes ahead, and meets its own errors.
  */
+
 import { type CuratorFramework, hasCode, isZooKeeperError, joinPath, type Stat, type Zxid } from 'zookeeper-client-ts';
-import { ONE_ATTEMPT, onAbort, REPEATABLE } from 'zookeeper-client-ts/internal';
+import { internalsOf, ONE_ATTEMPT, onAbort, REPEATABLE } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { childrenOf } from '../requests/listing.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
@@ -62,7 +63,7 @@ export async function waitForTurn(
   const line = lineOf(path, stat);
   const folder = line.folder === path ? stat : await unlessFailed(client.checkExists(line.folder, { signal }), signal);
   if (folder === undefined) return undefined;
-  const ticket = line.ticket(folder.pzxid, turnMs, client.random());
+  const ticket = line.ticket(folder.pzxid, turnMs, internalsOf(client).random());
   const place = { gate: line.gate, ticket: joinPath(line.folder, ticket), turnMs };
   try {
     // A writer that may not create a ticket still waits for those before it.
@@ -136,7 +137,7 @@ const OVERWRITTEN_MAX = 1_000;
  * the gate in the background. If that is closed, the client's later writes wait for those in the line.
  */
 export function giveWay(client: CuratorFramework, path: string, { numChildren, pzxid }: Stat): void {
-  const { connection, namespace } = client.watchScope;
+  const { connection, namespace } = internalsOf(client).watchScope;
   const known = overwritten.get(connection) ?? new Map<string, Zxid>();
   const serverPath = namespace.toServer(path);
   const before = known.get(serverPath);
@@ -147,7 +148,7 @@ export function giveWay(client: CuratorFramework, path: string, { numChildren, p
     const gate = await unlessFailed(client.checkExists(lineOf(path).gate));
     if (gate !== undefined) await takeTurn(client, path, () => standBack(client, path));
   };
-  wait().catch((error: unknown) => client.reportError(error, { path }));
+  wait().catch((error: unknown) => internalsOf(client).reportError(error, { path }));
 }
 
 /** Waits until the tickets before this one are gone, or their turns are over. Without a ticket: those that exist now. */
@@ -206,5 +207,7 @@ async function unlessFailed<T>(request: Promise<T>, signal?: AbortSignal): Promi
 
 /** A znode that can't be deleted goes with its session. */
 function discard(client: CuratorFramework, path: string): void {
-  unlessFailed(deleteNowOrLater(client, path)).catch((error: unknown) => client.reportError(error, { path }));
+  unlessFailed(deleteNowOrLater(client, path)).catch((error: unknown) =>
+    internalsOf(client).reportError(error, { path }),
+  );
 }

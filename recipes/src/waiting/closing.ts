@@ -1,6 +1,7 @@
 /** Limits on how long a recipe waits for its cleanup when the servers do not respond. */
+
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { onAbort } from 'zookeeper-client-ts/internal';
+import { internalsOf, onAbort } from 'zookeeper-client-ts/internal';
 import { canWrite } from './outage.ts';
 
 /** Resolves when `work` is done or the client can't write; the work then continues. `work` must not reject. */
@@ -51,7 +52,7 @@ export function doneWithinLimit(
   { timeoutMs: ownMs = Number.POSITIVE_INFINITY, signal }: Limit,
   cleanUp: Promise<void>,
 ): Promise<void> {
-  const timeoutMs = Math.min(ownMs, client.operationTimeoutMs ?? ownMs);
+  const timeoutMs = Math.min(ownMs, internalsOf(client).operationTimeoutMs ?? ownMs);
   if (timeoutMs > TIMER_MS_MAX && signal === undefined) return cleanUp;
   return new Promise((resolve, reject) => {
     let onFailure = reject;
@@ -62,7 +63,7 @@ export function doneWithinLimit(
     const giveUpAfter = (ms: number): void => {
       const timer = client.clock.after(Math.max(ms, CLEAN_UP_WAIT_MS), () => {
         stopWaiting();
-        onFailure = (error) => client.reportError(error);
+        onFailure = (error) => internalsOf(client).reportError(error);
         resolve();
       });
       stops.push(() => timer.cancel());
@@ -81,5 +82,6 @@ export function doneWithinLimit(
  */
 export function toCloseTest(client: CuratorFramework): (error: unknown) => boolean {
   const wasOpen = client.lifecycle !== 'STOPPED';
-  return (error) => wasOpen && hasCode(error, 'CLIENT_CLOSED') && client.watchScope.connection.lifecycle === 'STOPPED';
+  return (error) =>
+    wasOpen && hasCode(error, 'CLIENT_CLOSED') && internalsOf(client).watchScope.connection.lifecycle === 'STOPPED';
 }

@@ -2,7 +2,9 @@
  * Random pauses for clients that compete for the same znode, like the backoff of Ethernet. A collision widens the
  * window from which pauses are drawn, and a success narrows it. A client without collisions does not pause.
  */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 
 /** The longest pause. */
 const BACKOFF_MS_MAX = 1_000;
@@ -11,18 +13,18 @@ const WIDENING = 10;
 const NARROWING = 0.7;
 
 export class Backoff {
-  readonly #client: Pick<CuratorFramework, 'random'>;
+  readonly #client: CuratorFramework;
   readonly #widening: number;
   #windowMs = 0;
 
   /** @param widening the factor by which a collision widens the window */
-  constructor(client: Pick<CuratorFramework, 'random'>, widening = WIDENING) {
+  constructor(client: CuratorFramework, widening = WIDENING) {
     this.#client = client;
     this.#widening = widening;
   }
 
   drawPauseMs(): number {
-    return this.#windowMs < 1 ? 0 : Math.ceil(this.#windowMs * (0.25 + 0.75 * this.#client.random()));
+    return this.#windowMs < 1 ? 0 : Math.ceil(this.#windowMs * (0.25 + 0.75 * internalsOf(this.#client).random()));
   }
 
   /** The shortest pause outlasts a competitor's attempt, which takes about as long as the lost one. */

@@ -4,6 +4,7 @@
  * What must always hold: a watch is recorded before its request is sent, because its event may arrive before the reply.
  * A read that fails without an answer may still set its watch, so that one is removed too.
  */
+
 import {
   type CuratorFramework,
   EventType,
@@ -12,7 +13,7 @@ import {
   type WatchedEvent,
   type Watcher,
 } from 'zookeeper-client-ts';
-import { isOutage } from 'zookeeper-client-ts/internal';
+import { internalsOf, isOutage } from 'zookeeper-client-ts/internal';
 import { listExisting } from '../requests/listing.ts';
 
 export class OneShotWatches {
@@ -79,6 +80,6 @@ export function removeWatch(client: CuratorFramework, path: string, watcher: Wat
   if (client.lifecycle !== 'STARTED') return;
   client.removeWatches(path, { watcher, quietly: true }).catch((error: unknown) => {
     // The server drops a watch with its connection.
-    if (!isOutage(error)) client.reportError(error);
+    if (!isOutage(error)) internalsOf(client).reportError(error);
   });
 }

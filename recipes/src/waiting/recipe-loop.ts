@@ -9,8 +9,9 @@
  * - Only a sleeping loop has a timer and listeners. So a loop that has ended leaves none, and a first step that succeeds
  *   pays for none.
  */
+
 import { ClientClosedError, type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { isOutage, onAbort, startOwnTimer } from 'zookeeper-client-ts/internal';
+import { internalsOf, isOutage, onAbort, startOwnTimer } from 'zookeeper-client-ts/internal';
 import { canWrite } from './outage.ts';
 
 /** What follows a step. */
@@ -80,7 +81,8 @@ export class RecipeLoop {
     const client = this.#client;
     for (;;) {
       this.#isDue = false;
-      const { stateChanges, lifecycle } = client;
+      const { lifecycle } = client;
+      const { stateChanges } = internalsOf(client);
       signal?.throwIfAborted();
       if (lifecycle === 'STOPPED') throw this.#closedError();
       let next: Next<T> = SLEEP;
@@ -99,7 +101,7 @@ export class RecipeLoop {
         }
       }
       if (next.kind === 'done') return next.value;
-      const hasChanged = client.stateChanges !== stateChanges || client.lifecycle !== lifecycle;
+      const hasChanged = internalsOf(client).stateChanges !== stateChanges || client.lifecycle !== lifecycle;
       if (next.kind === 'sleep' && !hasChanged && !this.#isDue && !signal?.aborted) {
         await this.#sleep(next, signal);
       }

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { INTERNALS } from 'zookeeper-client-ts/internal';
 import { ReconnectPause } from './reconnect-pause.ts';
 
 const start = () => {
@@ -9,7 +10,7 @@ const start = () => {
     after: () => ({ cancel: () => undefined }),
     soon: () => undefined,
   };
-  const pause = new ReconnectPause({ clock, random: () => 0.999999 });
+  const pause = new ReconnectPause({ clock, [INTERNALS]: { random: () => 0.999999 } });
   const after = (ms: number): number => {
     now += ms;
     return Math.round(pause.next());

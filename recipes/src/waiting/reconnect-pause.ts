@@ -5,7 +5,9 @@
  * What must always hold: the first two outages cause no pause. Further outages in quick succession increase it. It is
  * random, so that clients do not return together.
  */
-import type { Clock } from 'zookeeper-client-ts';
+
+import type { Clock, CuratorFramework } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 
 /** A connection that has lasted this long starts the count anew, ms. */
 const STEADY_MS = 60_000;
@@ -21,9 +23,9 @@ export class ReconnectPause {
   /** Reconnects since the connection was last steady. */
   #count = 0;
 
-  constructor({ clock, random }: { readonly clock: Clock; readonly random: () => number }) {
-    this.#clock = clock;
-    this.#random = random;
+  constructor(client: CuratorFramework) {
+    this.#clock = client.clock;
+    this.#random = internalsOf(client).random;
   }
 
   /** Returns the pause in ms. Call it immediately at each reconnect. */

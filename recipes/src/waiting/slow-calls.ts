@@ -2,8 +2,9 @@
  * Logs the calls of a program's code that hold up work and don't end. Nothing else would show a handler that hangs.
  * A call is logged when it has lasted for the given time, and then each time that this has doubled.
  */
+
 import type { CuratorFramework, LogEntry } from 'zookeeper-client-ts';
-import { ChurnMap, outsideLocks } from 'zookeeper-client-ts/internal';
+import { ChurnMap, internalsOf, outsideLocks } from 'zookeeper-client-ts/internal';
 import { pauseBetweenPolls } from './pause.ts';
 
 /** When a call counts as slow: a job or a message, and a call that is expected to end at once. */
@@ -80,7 +81,7 @@ export class SlowCalls {
       const others =
         index === LINES_MAX - 1 && slow.length > LINES_MAX ? `; ${slow.length - LINES_MAX} more are slow` : '';
       const duration = `${Math.round(durationMs / 1000)} s${others}`;
-      this.#client.log('notice', () => ({ ...call.toEntry(duration), durationMs }));
+      internalsOf(this.#client).log('notice', () => ({ ...call.toEntry(duration), durationMs }));
     }
   }
 }

@@ -2,8 +2,9 @@
  * Runs one client's work on one znode in the order of the calls. So of two opposite calls the last one wins, however many
  * requests and retries the first one needs. Turns belong to the znode, because programs may create an object per call.
  */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { getOrCreate, onAbort } from 'zookeeper-client-ts/internal';
+import { getOrCreate, internalsOf, onAbort } from 'zookeeper-client-ts/internal';
 import { LinkedSet } from './linked-set.ts';
 
 /** Each member begins the turn of a call that waits. */
@@ -23,7 +24,7 @@ export async function takeTurn<Result>(
   signal?: AbortSignal,
 ): Promise<Result> {
   signal?.throwIfAborted();
-  const { connection, namespace } = client.watchScope;
+  const { connection, namespace } = internalsOf(client).watchScope;
   const lines = getOrCreate(linesOf, connection, () => new Map<string, Line | undefined>());
   const serverPath = namespace.toServer(path);
   if (lines.has(serverPath)) {

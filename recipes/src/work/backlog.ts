@@ -4,7 +4,7 @@
  */
 
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
-import { getOrCreate, inBackground, startOwnTimer } from 'zookeeper-client-ts/internal';
+import { getOrCreate, inBackground, internalsOf, startOwnTimer } from 'zookeeper-client-ts/internal';
 import { isQueueDepthWanted, publishQueueDepth } from '../telemetry/diagnostics.ts';
 
 /** The items that wait in a queue, for health checks. */
@@ -88,7 +88,11 @@ export class BacklogGauge {
     try {
       if (client.connected) intervalMs = Math.max(intervalMs, (await this.measure()).waiting * INTERVAL_MS_PER_ITEM);
     } catch (error) {
-      client.log('debug', () => ({ line: `the depth of the queue ${path} can't be read: ${error}`, recipe, path }));
+      internalsOf(client).log('debug', () => ({
+        line: `the depth of the queue ${path} can't be read: ${error}`,
+        recipe,
+        path,
+      }));
     }
     if (!this.#isClosed)
       this.#timer = startOwnTimer(client.clock, intervalMs, () => void this.#tick(), Number.POSITIVE_INFINITY);

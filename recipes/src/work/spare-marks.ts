@@ -4,8 +4,9 @@
  * What must always hold: a session has at most {@link MARKS_MAX} marks in use, and as many spare ones. Apache's servers
  * can't end a session that has some 30,000 ephemeral znodes, so the client refuses to create more.
  */
+
 import type { CuratorFramework, SessionId } from 'zookeeper-client-ts';
-import { getOrCreate } from 'zookeeper-client-ts/internal';
+import { getOrCreate, internalsOf } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { idleOf } from '../waiting/idle.ts';
 import { TurnLimit } from '../waiting/turn-limit.ts';
@@ -30,7 +31,7 @@ export interface MarkUser {
 const ofConnections = new WeakMap<object, SpareMarks>();
 
 export const spareMarksOf = (client: CuratorFramework): SpareMarks =>
-  getOrCreate(ofConnections, client.watchScope.connection, () => new SpareMarks());
+  getOrCreate(ofConnections, internalsOf(client).watchScope.connection, () => new SpareMarks());
 
 /** Deletes the mark. Waits for that only while connected. Never rejects. */
 export async function deleteMark({ client, report }: MarkUser, mark: Mark): Promise<void> {

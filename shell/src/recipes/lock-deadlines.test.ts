@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { INTERNALS } from 'zookeeper-client-ts/internal';
 import { Deadlines } from './lock-deadlines.ts';
 
 /** A lock that was granted at 0, in a session of 6 s. */
@@ -7,7 +8,7 @@ function holding() {
   const client = {
     sessionId: 1n,
     leaseEnd: 6000,
-    proofEnd: Number.POSITIVE_INFINITY,
+    [INTERNALS]: { proofEnd: Number.POSITIVE_INFINITY },
     clock: { now: () => time.now },
     zookeeper: { sessionTimeoutMs: 6000 },
   };
@@ -48,6 +49,6 @@ it.each(['LOST', 'LEASE_ENDED', 'NODE_DELETED'])('after %s no time is left', (re
 
 it('the deadlines follow a proven lease, although later requests have their answers', () => {
   const { time, client, deadlines } = holding();
-  [time.now, client.proofEnd] = [3000, 3000];
+  [time.now, client[INTERNALS].proofEnd] = [3000, 3000];
   expect(deadlines.read()).toEqual({ danger: 'no server has answered in time', killInMs: 1000 });
 });

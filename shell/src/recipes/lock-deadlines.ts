@@ -5,7 +5,9 @@
  * the latest when a third of the session timeout is left of the lease: the command gets SIGTERM then. With a sixth
  * left it gets SIGKILL. That sixth is the margin for late timers, and for the time that processes take to die.
  */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import type { Ownership } from 'zookeeper-recipes-ts';
 
 export class Deadlines {
@@ -26,7 +28,8 @@ export class Deadlines {
 
   /** `danger` says why the command must end. Once it is set it stays, and the time of SIGKILL no longer moves away. */
   read(): { readonly danger: string | undefined; readonly killInMs: number } {
-    const { proofEnd, sessionId, clock, zookeeper } = this.#client;
+    const { sessionId, clock, zookeeper } = this.#client;
+    const { proofEnd } = internalsOf(this.#client);
     // A proven lease is older than the latest answer.
     const leaseEnd = Math.min(this.#client.leaseEnd, proofEnd + zookeeper.sessionTimeoutMs / 3);
     const { signal } = this.#held;

@@ -1,5 +1,7 @@
 /** Connects, and waits for the lock. Only a server can say that a lock is taken, so an outage is never a conflict. */
+
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { type AcquireTimeoutError, InterProcessReadWriteLock, type Ownership } from 'zookeeper-recipes-ts';
 import type { ProgramAccess } from '../commands/command.ts';
 import { Deadlines } from './lock-deadlines.ts';
@@ -22,7 +24,7 @@ export async function reachServers(
     try {
       const client = await openClient(options, { canBeReadOnly: false, timeoutMs, signal });
       // The command outlives a killed `zkcli` for some seconds, so the lock must too.
-      client.outlastProcess();
+      internalsOf(client).outlastProcess();
       return client;
     } catch (error) {
       timeoutMs = Math.ceil(Math.min(until - performance.now(), stepMs));

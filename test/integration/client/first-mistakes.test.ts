@@ -1,6 +1,8 @@
 /** The mistakes of a first day get a message with the remedy. */
+
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CuratorFramework, connect, RetryOneTime, ZooKeeper } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import * as recipes from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 
@@ -87,7 +89,7 @@ it.each([
     vi.unstubAllEnvs();
   });
   const message = `[\n  "${when}",\n    at rateLimit\n]`;
-  client.reportError(toError(message));
+  internalsOf(client).reportError(toError(message));
   const start = `zookeeper:framework in the background: Error: ${message}\n    at `;
   await expect.poll(() => write.mock.calls.map(([text]) => text.slice(0, start.length))).toEqual([start]);
 });

@@ -1,11 +1,13 @@
 // @module-tag long
 /** Rules 4 and 5: who closes a dead session, where, and how often. */
+
 import { EventEmitter, once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { CertificateAuthority } from 'zookeeper-protocol-ts/tls';
 import { TestingServer } from 'zookeeper-server-ts/testing';
 import { lacksLinux, lacksRoot } from '../../support/crash/needs.fixture.ts';
@@ -90,7 +92,7 @@ describe.skipIf(lacksLinux())('a dead session', () => {
     await a.kill();
     await expect.poll(() => signs().length).toBe(4);
     expect([(await visit()).holders, tries()]).toEqual([['a'], 2]);
-    expect(neighbours.map(({ client }) => client.stateChanges)).toEqual([1, 1, 1, 1]);
+    expect(neighbours.map(({ client }) => internalsOf(client).stateChanges)).toEqual([1, 1, 1, 1]);
   });
 
   it('holds up no other while its close hangs', async () => {

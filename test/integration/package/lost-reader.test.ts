@@ -16,6 +16,7 @@ async function endOf(setUp: string, env = {}): Promise<[code: number | null, err
     process.on('uncaughtExceptionMonitor', (error) => writeSync(3, error.code ?? error.stack));
     const server = await TestingServer.start();
     const connect = (options) => curator.connect(server.connectString, options);
+    const internalsOf = (client) => client[Symbol.for('curator-ts.internals')];
     ${setUp}
     for (let count = 0; count < 4; count++) await print(count), await sleep(10);
     process.exit(0);`;
@@ -30,7 +31,7 @@ async function endOf(setUp: string, env = {}): Promise<[code: number | null, err
 }
 
 const failing = (options: string) =>
-  `const client = await connect(${options}); const print = (count) => client.reportError(new Error('planned ' + count));`;
+  `const client = await connect(${options}); const print = (count) => internalsOf(client).reportError(new Error('planned ' + count));`;
 
 it.each<[string, string, object?]>([
   ['the default logger', failing('')],
@@ -56,6 +57,6 @@ it.each<[string, string, object?]>([
 
 it("the program's own write still ends it, as `node app | head` needs", async () => {
   const setUp = `const client = await connect({ logger: console });
-    const print = (count) => count < 3 ? client.reportError(new Error('planned')) : process.stderr.write('own');`;
+    const print = (count) => count < 3 ? internalsOf(client).reportError(new Error('planned')) : process.stderr.write('own');`;
   expect(await endOf(setUp)).toEqual([1, 'EPIPE']);
 });

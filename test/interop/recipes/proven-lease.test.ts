@@ -1,8 +1,10 @@
 /** The proof of the lease, and the limit of a session's ephemeral znodes, on a real Apache ZooKeeper. */
+
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { InterProcessMutex } from 'zookeeper-recipes-ts';
 import { startApacheZooKeeper, whyNoApacheZooKeeper } from '../../support/apache/apache-zookeeper.ts';
 import { SILENT_LOGGER as logger } from '../../support/recipes/lease-holder.fixture.ts';
@@ -19,7 +21,7 @@ describe.skipIf(missing !== undefined)('on Apache ZooKeeper', () => {
     const restartedAt = client.clock.now();
     await server.restart();
     await client.waitForState('RECONNECTED');
-    await expect.poll(() => client.proofEnd).toBeGreaterThan(restartedAt + (2 / 3) * 40_000);
+    await expect.poll(() => internalsOf(client).proofEnd).toBeGreaterThan(restartedAt + (2 / 3) * 40_000);
     expect(held.isHeld()).toBe(true);
   });
 

@@ -7,12 +7,14 @@
  *
  * The contenders' ownerships also pass the checks of {@link Harm}.
  */
+
 import {
   type ConnectionStateErrorPolicy,
   CuratorFramework,
   ExponentialBackoffRetry,
   ZooKeeperError,
 } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { InterProcessMutex, type Ownership } from 'zookeeper-recipes-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { SeededRandom } from '../../../simulator/src/machine/random.ts';
@@ -243,7 +245,8 @@ export class LeaseRun {
   #checkHarm(): false {
     // After a lost connection, a recipe may send a single one.
     const { wire, client } = this.#holder ?? {};
-    if (this.#version !== '3.8.0' && wire?.syncs && client?.stateChanges === 1) this.marks.set(STALLING_SYNC, 1);
+    if (this.#version !== '3.8.0' && wire?.syncs && client && internalsOf(client).stateChanges === 1)
+      this.marks.set(STALLING_SYNC, 1);
     const violation = this.#harm.check();
     if (violation !== undefined) throw new Error(`at ${this.#world.nowMs} ms: ${violation}`);
     return false;

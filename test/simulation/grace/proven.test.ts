@@ -1,7 +1,9 @@
 /** The proof of a lease: what it sends, what it outlasts, and when it must end an ownership. */
+
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { InterProcessMutex, JobQueue, LeaderLatch, lead, lockManager, schedule, shards } from 'zookeeper-recipes-ts';
 import { dropLeases } from '../../support/simulator/without-leases.ts';
 import { likeApache } from '../ensemble/versions.fixture.ts';
@@ -183,11 +185,11 @@ describe('on servers without leases,', () => {
     const stage = await new Stage().start();
     const program = await stage.connect(['s1']);
     await prepare(stage, program);
-    const { stateChanges } = program.client;
+    const { stateChanges } = internalsOf(program.client);
     const { syncs } = program.wire;
     expect([await transactionsOf(stage), program.wire.syncs]).toEqual([0, syncs]);
     expect(await stage.msOf(() => program.lock())).toBeLessThan(100);
-    expect(program.client.stateChanges).toBe(stateChanges);
+    expect(internalsOf(program.client).stateChanges).toBe(stateChanges);
   });
 
   it('a refused create that its caller has given up costs no connection', async () => {

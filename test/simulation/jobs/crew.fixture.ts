@@ -1,5 +1,7 @@
 /** Many workers of one queue, each in a process of its own, with a count of their requests and watch events. */
+
 import { CuratorFramework, type Ports, RetryNTimes, type ZookeeperCompatibility } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import type { Job, JobOptions } from 'zookeeper-recipes-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { forever, newJobs, withJobs } from './jobs.fixture.ts';
@@ -40,7 +42,7 @@ export async function withCrew({ workers, partitions = 256, servers = 'LATEST', 
       .ports(countingFrames(process.clientPorts, onFrame))
       .build();
     await run.perform(() => client.start().blockUntilConnected());
-    client.watchScope.connection.features.product = { name: 'ZooKeeper' };
+    internalsOf(client).watchScope.connection.features.product = { name: 'ZooKeeper' };
     const handler = ({ data }: Job<string>) => {
       const [name = '', ms] = data.split(' ');
       starts.push({ name, at: run.world.nowMs, worker });

@@ -1,6 +1,8 @@
 /** What the log and the stored job say of a failure. `integration/simulate/callbacks` walks all places that can fail. */
+
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ConnectionLossError, type LogFields, type Logger, NoAuthError, NoNodeError } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { bytes, DistributedQueue, JobQueue, string } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { forever } from './jobs.fixture.ts';
@@ -111,7 +113,7 @@ it.each([
   const run = await connected();
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
-  run.client.reportError(error, origin);
+  internalsOf(run.client).reportError(error, origin);
   const [first, second] = String(write.mock.calls[0]?.[0]).split('\n');
   const what = 'line' in origin ? origin.line : 'LeaderLatch /a in the background';
   expect(first).toContain(`zookeeper:framework ${what}: ${error.name}: x`);

@@ -1,7 +1,9 @@
 /** A job while it runs, when it fails, and afterwards. */
+
 import { once } from 'node:events';
 import { firstValueFrom, mergeMap, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { type HeldJob, type Job, JobQueue, json, UnrecoverableError, withTrace } from 'zookeeper-recipes-ts';
 import { messages$ } from 'zookeeper-recipes-ts/rx';
 import { messagesOf, moreClients, numbers } from '../../support/recipes/queue.fixture.ts';
@@ -200,7 +202,7 @@ describe('control', () => {
       ['waiting2'],
     ]);
     expect([await listed('done'), await listed('delayed')]).toEqual([['done2', 'done1'], ['delayed']]);
-    const worker = Buffer.from(run.client.lockData).toString();
+    const worker = Buffer.from(internalsOf(run.client).lockData).toString();
     expect(await run.perform(() => jobs.getJobs('running'))).toMatchObject([{ id: 'running', worker }]);
     expect(await run.perform(() => Promise.all([jobs.promote('waiting1'), jobs.promote('delayed')]))).toEqual([
       false,

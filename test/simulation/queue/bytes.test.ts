@@ -1,6 +1,8 @@
 /** The bound of a queue in bytes, and that of one item. */
+
 import { describe, expect, it } from 'vitest';
 import { type CuratorFramework, OPEN_ACL, Permission, type RequestMessage } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import {
   DistributedDelayQueue,
   DistributedIdQueue,
@@ -39,7 +41,10 @@ const PUTS: Record<string, (client: CuratorFramework, value: string) => Promise<
     new DistributedQueue(client, '/queue', { ...OPTIONS, maxItems: 900 }).put(value),
   'put with a priority': (client, value) => new DistributedPriorityQueue(client, '/queue', OPTIONS).put(value, 1),
   'put with an id': (client, value) =>
-    new DistributedIdQueue(client, '/queue', { ...OPTIONS, uniqueIds: true }).put(value, `${client.random()}`),
+    new DistributedIdQueue(client, '/queue', { ...OPTIONS, uniqueIds: true }).put(
+      value,
+      `${internalsOf(client).random()}`,
+    ),
   schedule: (client, value) => new DistributedDelayQueue(client, '/queue', OPTIONS).schedule(value, 4e12),
   offer: (client, value) => new SimpleDistributedQueue(client, '/queue', { maxBacklogBytes }).offer(Buffer.from(value)),
 };

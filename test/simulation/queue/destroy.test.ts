@@ -1,6 +1,8 @@
 /** The end of each kind of queue, and queues that lie in the folders of others. */
+
 import { describe, expect, it } from 'vitest';
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import {
   DistributedDelayQueue,
   DistributedIdQueue,
@@ -27,7 +29,7 @@ const KINDS = {
     withAdd(new DistributedQueue(client, path, { serializer }), (queue) => queue.put('x')),
   ids: (client: CuratorFramework, path: string) =>
     withAdd(new DistributedIdQueue(client, path, { serializer, uniqueIds: true }), (queue) =>
-      queue.put('x', `${client.random()}`),
+      queue.put('x', `${internalsOf(client).random()}`),
     ),
   delays: (client: CuratorFramework, path: string) =>
     withAdd(new DistributedDelayQueue(client, path, { serializer }), async (queue) => {

@@ -1,5 +1,7 @@
 /** What queues report: errors, spans, traces, depth and age. */
+
 import { describe, expect, it, vi } from 'vitest';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { bytes, type QueueDepthMessage, type QueueItemMessage, string, withTrace } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { consumerOf, messagesOf, newQueue, next, numbers } from '../../support/recipes/queue.fixture.ts';
@@ -11,7 +13,7 @@ describe.each(['at-least-once', 'at-most-once'] as const)('delivery %s', (delive
   it('names queue and item in the error event, the log and the span of a callback that throws', async () => {
     const run = await connected();
     const spans = messagesOf<QueueItemMessage>('zookeeper:queue-item:end');
-    const log = vi.spyOn(run.client, 'log');
+    const log = vi.spyOn(internalsOf(run.client), 'log');
     const { queue } = newQueue(run.client, { serializer: traced });
     const onError = vi.fn();
     queue.on('error', onError);

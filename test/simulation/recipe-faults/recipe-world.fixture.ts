@@ -13,6 +13,7 @@
  */
 
 import { type ConnectionStateErrorPolicy, CuratorFramework, ExponentialBackoffRetry } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import type { SessionId, Zxid } from 'zookeeper-protocol-ts';
 import type { Server } from 'zookeeper-server-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
@@ -173,7 +174,7 @@ export class Actor {
 
   /** From then on its ownerships say that they have ended, even if it is frozen. */
   get trustEnd(): number {
-    return Math.min(this.client.leaseEnd, this.client.proofEnd);
+    return Math.min(this.client.leaseEnd, internalsOf(this.client).proofEnd);
   }
 
   /** How long no fault has held it up. A silent attempt to connect does so until it times out, but justifies no abort. */
@@ -530,7 +531,9 @@ export class RecipeWorld {
         const { client, process } = actor;
         if (isDead(actor) || client.sessionId !== id || client.lifecycle === 'STOPPED') continue;
         // A proven lease leaves the work a third of the timeout, and a little less in a session of four ticks.
-        if (process.clock.now() < Math.min(client.leaseEnd, client.proofEnd + 0.3 * this.#sessionTimeoutMs))
+        if (
+          process.clock.now() < Math.min(client.leaseEnd, internalsOf(client).proofEnd + 0.3 * this.#sessionTimeoutMs)
+        )
           this.violation(`R-CONN: the session of ${actor.name} ended before its lease, in state ${client.state}`);
       }
     }

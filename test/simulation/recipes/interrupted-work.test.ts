@@ -1,7 +1,9 @@
 /** Work that has read its signal, and ends after that has fired, runs again. Other work that returns is done. */
+
 import { mergeMap } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import {
   DistributedDelayQueue,
   DistributedIdQueue,
@@ -119,7 +121,7 @@ async function outage(run: ClientWorld): Promise<void> {
   const { sessionId } = run.client;
   run.wire.refuses = true;
   await run.perform(() => run.wire.breakAll());
-  await run.runUntil(() => run.client.clock.now() >= run.client.graceEnd, 10_000);
+  await run.runUntil(() => run.client.clock.now() >= internalsOf(run.client).graceEnd, 10_000);
   run.wire.refuses = false;
   await run.runFor(3_000);
   expect(run.client).toMatchObject({ connected: true, sessionId });

@@ -1,7 +1,9 @@
 /** Who is inside a lock besides its holder? On a server in simulated time. */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { describe, expect, it } from 'vitest';
 import { CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { states, watch } from 'zookeeper-client-ts/rx';
 import {
   CuratorCache,
@@ -147,7 +149,7 @@ const causes = {
   },
   "the client's error listener": (client, call) => {
     client.on('error', call);
-    client.reportError(new Error());
+    internalsOf(client).reportError(new Error());
   },
   "a shared value's listener": async (client, call) => {
     const count = await new SharedCount(client, '/count', 0).start();

@@ -1,6 +1,8 @@
 /** A tick that throws, hangs or crashes. */
 // @module-tag long
+
 import { describe, expect, it, vi } from 'vitest';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { type Ownership, oncePerPeriod, type ScheduleOptions, UnrecoverableError } from 'zookeeper-recipes-ts';
 import {
   at,
@@ -43,7 +45,7 @@ describe('a tick that throws', () => {
 
   it('is named in the report, with its attempt', async () => {
     const { run, join } = await newService(startWith(HOURLY));
-    const reportError = vi.spyOn(run.client, 'reportError');
+    const reportError = vi.spyOn(internalsOf(run.client), 'reportError');
     await join('a', fail);
     await run.runFor(12_000);
     const line = 'the tick 2026-01-01T00:00:10.000Z of the schedule /job failed in attempt 2';

@@ -1,5 +1,7 @@
 /** Every place where a recipe reads, changes and writes, and could lose each race to a quicker client. */
+
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import {
   type AtomicResult,
   CachedAtomicInteger,
@@ -108,7 +110,7 @@ export const places: Record<string, Place> = {
         await new Promise<void>((resolve) => client.clock.after(200, resolve));
         return [count.op.set(value + 1, { version: stat.version })];
       }
-      return () => migrate(client, `/migrations/${client.random()}`, [{ name: 'add', run }]);
+      return () => migrate(client, `/migrations/${internalsOf(client).random()}`, [{ name: 'add', run }]);
     },
   },
   'SharedValue.update': {
@@ -193,7 +195,7 @@ export const places: Record<string, Place> = {
     ...{ file: 'queue/producer/unique-ids.ts', data: '' },
     async writer(client) {
       const queue = new DistributedIdQueue(client, '/queue', { serializer: string, uniqueIds: true });
-      return () => queue.put('', `${client.random()}`);
+      return () => queue.put('', `${internalsOf(client).random()}`);
     },
   },
 };

@@ -1,7 +1,9 @@
 /** A client that relies on the servers' promise alone, and whose connection a test can drop. */
+
 import { once } from 'node:events';
 import { expect, onTestFinished } from 'vitest';
 import { type CuratorFramework, connect } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { InterProcessMutex, type Ownership } from 'zookeeper-recipes-ts';
 import { TcpProxy } from '../client/tcp-proxy.fixture.ts';
 
@@ -28,12 +30,12 @@ export class LeaseHolder {
 
   /** Waits until the server has promised leases. */
   async untilPromised(): Promise<void> {
-    await expect.poll(() => this.client.graceEnd).toBeGreaterThan(this.client.clock.now());
+    await expect.poll(() => internalsOf(this.client).graceEnd).toBeGreaterThan(this.client.clock.now());
   }
 
   /** Waits until the server has said that it promises none. */
   async untilUnpromised(): Promise<void> {
-    await expect.poll(() => this.client.graceEnd).toBe(Number.NEGATIVE_INFINITY);
+    await expect.poll(() => internalsOf(this.client).graceEnd).toBe(Number.NEGATIVE_INFINITY);
   }
 
   /** Takes a lock that nobody else wants. */

@@ -1,7 +1,9 @@
 /** For the unit tests of queues: a queue of texts at `/queue`, and its messages one by one. */
+
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { onTestFinished } from 'vitest';
 import { CuratorFramework, RetryNTimes, type ZookeeperCompatibility } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import {
   type ConsumeOptions,
   DistributedQueue,
@@ -72,7 +74,7 @@ export async function moreClients(run: ClientWorld, count: number, servers: Zook
   );
   await run.perform(() => Promise.all(clients.map((client) => client.start().blockUntilConnected())));
   // A client with its tracker, which is the default, knows this before its first call.
-  for (const { watchScope } of clients) watchScope.connection.features.product = { name: 'ZooKeeper' };
+  for (const client of clients) internalsOf(client).watchScope.connection.features.product = { name: 'ZooKeeper' };
   return clients;
 }
 

@@ -2,7 +2,9 @@
  * The first round trip of a reading call: the queue's root, and the stats of its folders. The root comes with each
  * call, because somebody may have made the queue anew, with other partitions.
  */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { Reader } from '../../requests/reader.ts';
 import { canWrite } from '../../waiting/outage.ts';
 import type { ServerTime } from '../../work/server-time.ts';
@@ -43,10 +45,10 @@ export async function readSynced<Value>(
   read: () => Promise<Value>,
 ): Promise<[JobLayout | undefined, Value]> {
   const readBoth = () => Promise.all([JobLayout.read(reader, path), read()]);
-  const { stateChanges } = client;
+  const { stateChanges } = internalsOf(client);
   if (canWrite(client)) {
     const [, both] = await Promise.all([client.sync(path, { signal }), readBoth()]);
-    if (client.stateChanges === stateChanges) return both;
+    if (internalsOf(client).stateChanges === stateChanges) return both;
   }
   if (canWrite(client) || !client.connected) await client.sync(path, { signal });
   return await readBoth();

@@ -1,6 +1,7 @@
 /** When a client last had no servers for so long that workers may have given up their sessions. */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { getOrCreate } from 'zookeeper-client-ts/internal';
+import { getOrCreate, internalsOf } from 'zookeeper-client-ts/internal';
 import { canWrite } from '../../waiting/outage.ts';
 
 /** A silent server is noticed after two thirds of the session timeout, so this much is left of an outage that ends it. */
@@ -32,6 +33,6 @@ export class Outages {
   }
 
   static of(client: CuratorFramework): Outages {
-    return getOrCreate(byConnection, client.watchScope.connection, () => new Outages(client));
+    return getOrCreate(byConnection, internalsOf(client).watchScope.connection, () => new Outages(client));
   }
 }

@@ -1,5 +1,7 @@
 /** Reads the hard quota above a queue, as `setquota` stores it. A client with a chroot can't see it, and an ACL may hide it. */
+
 import { type CuratorFramework, hasCode, QuotaExceededError } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { Reader } from '../../requests/reader.ts';
 import type { JobLayout } from '../store/layout.ts';
 import { sum } from '../store/listing.ts';
@@ -15,7 +17,7 @@ export async function readQuotaRoom(client: CuratorFramework, layout: JobLayout)
     const hidden = (error: unknown) => (hasCode(error, 'NO_AUTH') ? undefined : Promise.reject(error));
     return (await root.data(path).catch(hidden))?.data.toString();
   };
-  const names = client.watchScope.namespace.toServer(layout.path).split('/');
+  const names = internalsOf(client).watchScope.namespace.toServer(layout.path).split('/');
   const nearestFirst = names.slice(1).map((_, up) => `/zookeeper/quota${names.slice(0, names.length - up).join('/')}`);
   const limits = await Promise.all(nearestFirst.map((folder) => read(`${folder}/zookeeper_limits`)));
   const at = limits.findIndex((text) => text !== undefined);

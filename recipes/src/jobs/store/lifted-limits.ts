@@ -1,5 +1,7 @@
 /** No limit ends in silence: both the call that lifts one and the workers that have obeyed it say so. */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { toEntry } from '../../lifecycle/error-events.ts';
 import { type JobLimits, liftedNames, NO_LIMITS } from './settings.ts';
 
@@ -16,7 +18,7 @@ export function warnOfLifted({ client, path }: Queue, before: JobLimits, after: 
   if (names.length === 0) return;
   const remedy = `If that is not meant, pass all limits in one call of configure(). They were ${JSON.stringify(before)}`;
   const what = `${path} no longer has ${names.join(', ')}: ${cause}. ${remedy}`;
-  client.log('alert', () => toEntry({ recipe: 'JobQueue', path }, { what }));
+  internalsOf(client).log('alert', () => toEntry({ recipe: 'JobQueue', path }, { what }));
 }
 
 /** Call it whenever a worker of this queue object has read the limits. */

@@ -4,8 +4,9 @@
  *
  * A finished ticket may also be empty. Its job was stored without a default limit in bytes, and counts towards none.
  */
+
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import { compareCounters } from 'zookeeper-client-ts/internal';
+import { compareCounters, internalsOf } from 'zookeeper-client-ts/internal';
 import type { Reader } from '../../requests/reader.ts';
 import type { JobLayout } from './layout.ts';
 import { type Folder, firstToList, type Listed, listFolder, sizeOf, sum } from './listing.ts';
@@ -73,7 +74,9 @@ export async function measureBytes(stock: Stock, doubtedFrom: number): Promise<n
   const measure = async (some: readonly Folder[]) =>
     await (kind === 'failed' ? failedBytes : unfinishedBytes)(stock, await listTickets(reader, some));
   if (doubtedFrom > 0 && firstToList(folders).length < folders.length) {
-    const shuffled = folders.map((folder) => ({ ...folder, rank: client.random() })).sort((a, b) => a.rank - b.rank);
+    const shuffled = folders
+      .map((folder) => ({ ...folder, rank: internalsOf(client).random() }))
+      .sort((a, b) => a.rank - b.rank);
     const sample = firstToList(shuffled);
     const bytes = ((await measure(sample)) * sizeOf(folders)) / sizeOf(sample);
     if (bytes < doubtedFrom) return bytes;

@@ -5,7 +5,9 @@
  * What must always hold: a multiRead is only a shortcut. Whatever it does not show as our lock with a readable item is
  * read again by itself, with a watch, retries, and its own error.
  */
+
 import type { CuratorFramework, MultiReadOperation, ZnodeData } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { frameLimitsOf, toBatches } from '../../requests/batches.ts';
 import { mayReadTogether, tryReadTogether } from '../../requests/reader.ts';
 import { pause } from '../../waiting/pause.ts';
@@ -96,14 +98,16 @@ export class LockReads {
       if (looked?.kind !== 'getData' || item?.kind !== 'getData' || !this.#isOurs(looked)) resolve(this.alone(lock));
       else {
         this.#noteSize(item.stat.dataLength);
-        this.#client.decompress(lock.itemPath, item.data).then(
-          (data) =>
-            resolve([
-              { status: 'fulfilled', value: looked },
-              { status: 'fulfilled', value: { data, stat: item.stat } },
-            ]),
-          () => resolve(this.alone(lock)),
-        );
+        internalsOf(this.#client)
+          .decompress(lock.itemPath, item.data)
+          .then(
+            (data) =>
+              resolve([
+                { status: 'fulfilled', value: looked },
+                { status: 'fulfilled', value: { data, stat: item.stat } },
+              ]),
+            () => resolve(this.alone(lock)),
+          );
       }
     }
   }

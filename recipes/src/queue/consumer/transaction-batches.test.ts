@@ -6,14 +6,14 @@ import {
   NoNodeError,
   type TransactionOp,
 } from 'zookeeper-client-ts';
-import { FRAME_LIMITS } from 'zookeeper-client-ts/internal';
+import { INTERNALS } from 'zookeeper-client-ts/internal';
 import { DEFAULT_FRAME_LIMITS } from '../../fake-client.fixture.ts';
 import { type BatchOutcome, TransactionBatches } from './transaction-batches.ts';
 
 /** Deletes what there is, and keeps count of the requests. */
 class Deleter {
   readonly clock = { soon: (run: () => void) => queueMicrotask(run) };
-  readonly [FRAME_LIMITS] = DEFAULT_FRAME_LIMITS;
+  readonly [INTERNALS] = { frameLimits: DEFAULT_FRAME_LIMITS };
   readonly requests: string[][] = [];
   readonly there: Set<string>;
   isLost = false;

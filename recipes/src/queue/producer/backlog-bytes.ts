@@ -9,8 +9,9 @@
  * What must always hold: only a measurement refuses a put. Producers that send at the same moment can exceed the bound by
  * one transaction each.
  */
+
 import { type CuratorFramework, hasCode, joinPath, type Stat, ZooKeeperError } from 'zookeeper-client-ts';
-import { compareCounters, getOrCreate, shareClasses } from 'zookeeper-client-ts/internal';
+import { compareCounters, getOrCreate, internalsOf, shareClasses } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../../call/recipe-arguments.ts';
 import { frameLimitsOf } from '../../requests/batches.ts';
 import { childrenOf } from '../../requests/listing.ts';
@@ -200,7 +201,7 @@ export class BacklogBytes {
       const stride = Math.max(names.length / samples, 1);
       const reading = Array.from({ length: Math.min(samples, names.length) }, async (_, index) => {
         // By chance within its stretch, because sizes may repeat with any period.
-        const name = names[Math.floor((index + client.random()) * stride)] ?? '';
+        const name = names[Math.floor((index + internalsOf(client).random()) * stride)] ?? '';
         const stat = await client.checkExists(joinPath(path, name));
         return stat === undefined ? 0 : stat.dataLength + ITEM_BYTES;
       });

@@ -7,8 +7,9 @@
  * Its only children are those of the line in which a producer that keeps losing waits for a turn.
  * So consumers have nothing extra to delete, and a crash leaves nothing behind.
  */
+
 import { type CuratorFramework, joinPath, type Stat, ZooKeeperError } from 'zookeeper-client-ts';
-import { atExactVersion, shareClasses } from 'zookeeper-client-ts/internal';
+import { atExactVersion, internalsOf, shareClasses } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { Contest, GateClosed } from '../../value/contest.ts';
 import { Backoff } from '../../waiting/conflict-backoff.ts';
@@ -94,7 +95,7 @@ export class UniqueIds {
     const client = this.#client;
     this.#lookedAt = client.clock.now();
     this.#view ??= QueueView.enter(client, { path: this.#path, order: bySequence }, this.#user);
-    const { stateChanges } = client;
+    const { stateChanges } = internalsOf(client);
     const view = this.#view;
     // Without the sync, we might still see an item that was acknowledged through another server.
     await client.sync(this.#path);

@@ -1,12 +1,13 @@
 import { expect, it } from 'vitest';
 import type { Clock } from 'zookeeper-client-ts';
+import { INTERNALS } from 'zookeeper-client-ts/internal';
 import { Turns } from './turns.ts';
 
 /** How long a client pauses after collisions of 100 ms each, while others take an item every `gapMs`. */
 function pauseMs({ collisions, gapMs, hasWorked = true, takesBatches = false }): number {
   let now = 0;
   // Nothing else of the clock is used.
-  const turns = new Turns({ clock: { now: () => now } as Clock, random: () => 0.999_999 }, () => 0);
+  const turns = new Turns({ clock: { now: () => now } as Clock, [INTERNALS]: { random: () => 0.999_999 } }, () => 0);
   if (hasWorked) turns.onWorked(0, { takesBatches: false });
   for (let count = 0; count < collisions; count++) {
     now += 100;
@@ -36,7 +37,7 @@ it("a pause before a client's first job lasts for one short turn, unless it take
 
 /** A client that has had an instant job, and then collides at time 1. */
 function afterCollision({ backlog = 5_000, takesBatches = true }): Turns {
-  const turns = new Turns({ clock: { now: () => 1 } as Clock, random: () => 0.5 }, () => backlog);
+  const turns = new Turns({ clock: { now: () => 1 } as Clock, [INTERNALS]: { random: () => 0.5 } }, () => backlog);
   turns.onWorked(0, { takesBatches });
   turns.onCollision(0);
   return turns;
@@ -66,7 +67,7 @@ it('batches resume after two new successes in a long backlog, and after any succ
 
 it('a collision during a stall is forgotten at the next success, so a worker with long jobs does not pause', () => {
   let now = 2_000;
-  const turns = new Turns({ clock: { now: () => now } as Clock, random: () => 0.5 }, () => 1_000);
+  const turns = new Turns({ clock: { now: () => now } as Clock, [INTERNALS]: { random: () => 0.5 } }, () => 1_000);
   turns.onCollision(0);
   now += 10;
   turns.onSuccess(now - 10);
@@ -80,7 +81,7 @@ it('a collision during a stall is forgotten at the next success, so a worker wit
 it('at a new item, an idle worker tries at once after a long job, and later pauses less than one with short jobs', () => {
   const pausesOf = (jobMs: number) => {
     let now = 0;
-    const turns = new Turns({ clock: { now: () => now } as Clock, random: () => 0.5 }, () => 1);
+    const turns = new Turns({ clock: { now: () => now } as Clock, [INTERNALS]: { random: () => 0.5 } }, () => 1);
     now = 10;
     turns.onCollision(0);
     turns.onWorked(jobMs, { takesBatches: false });
@@ -97,7 +98,7 @@ it('at a new item, an idle worker tries at once after a long job, and later paus
 
 it('in a burst, an idle worker takes its whole pause, also after a long job', () => {
   const pauseOf = (jobMs: number) => {
-    const turns = new Turns({ clock: { now: () => 10 } as Clock, random: () => 0.999_999 }, () => 2);
+    const turns = new Turns({ clock: { now: () => 10 } as Clock, [INTERNALS]: { random: () => 0.999_999 } }, () => 2);
     turns.onCollision(0);
     turns.onWorked(jobMs, { takesBatches: false });
     turns.onIdle();

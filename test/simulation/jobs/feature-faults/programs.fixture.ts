@@ -1,5 +1,6 @@
 /** Producers and workers that use every feature of a job queue at once. The seed decides the mix. */
 
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import { type Job, JobCancelledError, type JobLimits, type JobOptions, JobQueue } from 'zookeeper-recipes-ts';
 import { Draws } from '../../../../simulator/src/machine/random.ts';
 import type { Life } from '../../../support/simulator/policies.fixture.ts';
@@ -141,7 +142,7 @@ class Programs {
     // Nothing may depend on a client's wall clock.
     actor.process.clock.jumpWallClock(actor.between([-3_600_000, 0]));
     // The programs lift limits all the time, and each would print a warning.
-    actor.client.log = () => undefined;
+    internalsOf(actor.client).log = () => undefined;
     const queue = await this.service.open(actor);
     queue.on('done', (job, result) => this.#endings.onEvent('done', job, result));
     queue.on('retrying', (job, error) => this.#endings.onEvent('retrying', job, error));
