@@ -23,7 +23,7 @@ import { codeOf } from 'zookeeper-protocol-ts/internal';
 import type { SessionKey } from '../session/session-options.ts';
 
 /** What a look at a sign has shown. */
-export type Finding =
+export type SignFinding =
   | { readonly kind: 'living'; readonly connection: Socket }
   | { readonly kind: 'dead'; readonly session: SessionKey }
   /** Its listener is closing just now. */
@@ -112,7 +112,7 @@ export class Signs {
   }
 
   /** Never rejects. */
-  async probe(name: string): Promise<Finding> {
+  async probe(name: string): Promise<SignFinding> {
     let descriptor: number | undefined;
     // Its `close` follows each error.
     const connection = new Socket().on('error', () => undefined).unref();

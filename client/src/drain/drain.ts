@@ -9,7 +9,7 @@
  * - Each signal fires before its work is given up.
  */
 import { type Clock, startLimit, type Timer } from '../session/ports.ts';
-import { isJob, type Run, type RunningWork } from './running-work.ts';
+import { type CallbackRun, isJob, type RunningWork } from './running-work.ts';
 import { Stop, type StopStep, type StopTimes } from './stop.ts';
 
 /** The signals of jobs fire this long before the deadline, or a quarter of the whole time if that is less. */
@@ -146,12 +146,12 @@ export class Drain {
     return this.#isAwaited && running.isEmpty && running.writeCount === 0;
   }
 
-  #isWorking({ work, interruptedAt }: Run): boolean {
+  #isWorking({ work, interruptedAt }: CallbackRun): boolean {
     if (work.kind !== 'handle') return work.kind !== 'write';
     return interruptedAt === undefined || this.#host.clock.now() < interruptedAt + RELEASE_MS;
   }
 
-  #isOlder(run: Run): boolean {
+  #isOlder(run: CallbackRun): boolean {
     return isJob(run) || (!run.isLate && this.#isWorking(run));
   }
 
@@ -172,7 +172,7 @@ export class Drain {
     const hasJobs = runs.some(isJob);
     const hasLoops = running.loops.size > 0;
     const hasOlderWork = this.#hasOlderWork;
-    const mayRunOn = (run: Run): boolean => {
+    const mayRunOn = (run: CallbackRun): boolean => {
       if (run.work.kind !== 'handle') return isJob(run);
       if (run.isLate) return hasOlderWork;
       // A callback that has run for longer than the deadline may be meant to run until its signal.

@@ -5,7 +5,7 @@ import { AsyncScopes } from '../events/async-scopes.ts';
 import type { Clock } from '../session/ports.ts';
 import type { Work } from './work.ts';
 
-export interface Run {
+export interface CallbackRun {
   readonly owner: RunningWork;
   readonly work: Work;
   /** The job, message or tick that has taken this lock. */
@@ -20,7 +20,7 @@ export interface Run {
   interruptedAt: number | undefined;
 }
 
-const scopes = new AsyncScopes<Run>();
+const scopes = new AsyncScopes<CallbackRun>();
 
 /** Counts the writes between two deadlines. */
 interface Writes {
@@ -35,7 +35,7 @@ export class RunningWork {
   readonly loops = new Set<Work>();
   readonly #clock: Clock;
   readonly #onChange: () => void;
-  #runs = new ListenerList<Run>();
+  #runs = new ListenerList<CallbackRun>();
   #writes = this.#newWrites();
 
   constructor(clock: Clock, onChange: () => void) {
@@ -43,7 +43,7 @@ export class RunningWork {
     this.#onChange = onChange;
   }
 
-  get all(): Run[] {
+  get all(): CallbackRun[] {
     return [...this.#runs];
   }
 
@@ -51,7 +51,7 @@ export class RunningWork {
     return this.#runs.isEmpty;
   }
 
-  some(matches: (run: Run) => boolean): boolean {
+  some(matches: (run: CallbackRun) => boolean): boolean {
     return this.#runs.some(matches);
   }
 
@@ -81,7 +81,7 @@ export class RunningWork {
   }
 
   /** The innermost of the running callbacks that the calling code runs in. */
-  findCaller(matches: (run: Run) => boolean = () => true): Run | undefined {
+  findCaller(matches: (run: CallbackRun) => boolean = () => true): CallbackRun | undefined {
     return scopes.find((run) => run.owner === this && matches(run));
   }
 
@@ -89,7 +89,7 @@ export class RunningWork {
    * Where the calling code began, also if that has ended. A limiter runs a task in the context of an earlier one, and a
    * signal's listener runs in that of {@link interrupt}.
    */
-  get origin(): Run | undefined {
+  get origin(): CallbackRun | undefined {
     const run = scopes.latest;
     return run?.owner === this ? run : undefined;
   }
@@ -100,7 +100,7 @@ export class RunningWork {
     return (this.findCaller(isJob) ?? (origin && isJob(origin) ? origin : undefined))?.work;
   }
 
-  interrupt(run: Run): void {
+  interrupt(run: CallbackRun): void {
     run.interruptedAt = this.#clock.now();
     if (run.work.interrupt !== undefined) void scopes.run(run, () => run.work.interrupt?.());
   }
@@ -129,13 +129,13 @@ export class RunningWork {
     this.#writes = this.#newWrites();
   }
 
-  #toRun(work: Work, isCalling: boolean): Run {
+  #toRun(work: Work, isCalling: boolean): CallbackRun {
     const isLock = work.kind === 'handle';
     const [job, takenAt] = isLock ? [this.job, this.#clock.now()] : [undefined, 0];
     return { owner: this, work, job, takenAt, isCalling, isLate: this.isLate, interruptedAt: undefined };
   }
 
-  #add(run: Run): () => void {
+  #add(run: CallbackRun): () => void {
     const entry = this.#runs.add(run);
     const { work } = run;
     if (work.isInLoop) this.loops.add(work);
@@ -152,4 +152,4 @@ export class RunningWork {
   }
 }
 
-export const isJob = ({ work }: Run): boolean => work.kind === 'job';
+export const isJob = ({ work }: CallbackRun): boolean => work.kind === 'job';

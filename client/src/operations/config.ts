@@ -6,7 +6,7 @@
 import { WatcherType } from 'zookeeper-protocol-ts';
 import { checkOptions } from '../checks/option-checks.ts';
 import { NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
-import type { ReconfigOptions as Reconfiguration } from '../zookeeper/arguments.ts';
+import type { Reconfiguration } from '../zookeeper/arguments.ts';
 import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { CONFIG_PATH } from '../zookeeper/zookeeper.ts';
 import type { ZnodeData } from './get-data.ts';

@@ -13,7 +13,7 @@ import { checkFlag, checkOptions, optionNames } from '../checks/option-checks.ts
 import { hasCode, InvalidArgumentError, type NodeExistsError } from '../errors/errors.ts';
 import { isRefused } from '../errors/failure-table.ts';
 import type { Evidence } from '../resend/evidence.ts';
-import { type Finding, NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
+import { NOT_APPLIED, UNKNOWN, type Write, type WriteFinding } from '../resend/lost-writes.ts';
 import { checkAcl, checkMode, checkNewData, checkTtl, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, type Caller, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { ANY_VERSION } from '../zookeeper/counters.ts';
@@ -239,7 +239,7 @@ class Creation implements Write<CreatedZnode> {
     }
   }
 
-  async look(evidence: Evidence): Promise<Finding<CreatedZnode>> {
+  async look(evidence: Evidence): Promise<WriteFinding<CreatedZnode>> {
     const { request } = this;
     const { path, mode, setsVersion, idempotent } = request;
     if (isEphemeral(mode)) {
@@ -331,7 +331,7 @@ class ProtectedCreate implements Write<CreatedZnode> {
   }
 
   /** Only for a persistent znode. If that is missing, a consumer may have taken it. */
-  async look(evidence: Evidence): Promise<Finding<CreatedZnode>> {
+  async look(evidence: Evidence): Promise<WriteFinding<CreatedZnode>> {
     const ours = await this.#findOurs(evidence.zk, undefined);
     if (ours !== undefined) return { kind: 'applied', result: ours };
     return (await evidence.keepsChildren(this.#parent)) ? NOT_APPLIED : UNKNOWN;

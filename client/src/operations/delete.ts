@@ -5,7 +5,7 @@ import { checkOptions } from '../checks/option-checks.ts';
 import { ConnectionLossError, hasCode } from '../errors/errors.ts';
 import { isRefused, isTransient } from '../errors/failure-table.ts';
 import type { Evidence } from '../resend/evidence.ts';
-import { type Finding, findOut, type LostWrite, NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
+import { findOut, type LostWrite, NOT_APPLIED, UNKNOWN, type Write, type WriteFinding } from '../resend/lost-writes.ts';
 import { checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
@@ -109,7 +109,7 @@ class Deletion implements Write<void> {
   }
 
   /** A missing znode is no proof: another client may have deleted it first, and take that for its claim. */
-  async look(evidence: Evidence): Promise<Finding<void>> {
+  async look(evidence: Evidence): Promise<WriteFinding<void>> {
     if (await evidence.lacks([{ kind: 'delete', path: this.#target }])) return NOT_APPLIED;
     const isDone = this.#isQuiet && (await evidence.zk.exists(this.#target)) === undefined;
     return isDone ? { kind: 'applied', result: undefined } : UNKNOWN;
@@ -131,7 +131,7 @@ class Deletion implements Write<void> {
     });
   }
 
-  async #lookLater(zk: ZooKeeper): Promise<Finding> {
+  async #lookLater(zk: ZooKeeper): Promise<WriteFinding> {
     // A server that lags could still show our znode.
     if (this.#isOurs !== undefined) await zk.catchUp();
     if (!this.#looks) return NOT_APPLIED;

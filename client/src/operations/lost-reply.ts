@@ -1,6 +1,6 @@
 /** How an operation has its write looked up if the reply is lost. `resend/lost-writes.ts` does that. */
 import type { Evidence } from '../resend/evidence.ts';
-import { type Finding, NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
+import { NOT_APPLIED, UNKNOWN, type Write, type WriteFinding } from '../resend/lost-writes.ts';
 import type { MultiOperation } from '../zookeeper/multi.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 import { FATE } from './call-fate.ts';
@@ -21,4 +21,4 @@ export function lookIfLost(
 export const findMissing = async (
   evidence: Evidence,
   operations: readonly MultiOperation[],
-): Promise<Finding<never>> => ((await evidence.lacks(operations)) ? NOT_APPLIED : UNKNOWN);
+): Promise<WriteFinding<never>> => ((await evidence.lacks(operations)) ? NOT_APPLIED : UNKNOWN);

@@ -4,7 +4,7 @@
  */
 import type { Zxid } from 'zookeeper-protocol-ts';
 import type { Evidence } from '../resend/evidence.ts';
-import { type Finding, NOT_APPLIED, UNKNOWN } from '../resend/lost-writes.ts';
+import { NOT_APPLIED, UNKNOWN, type WriteFinding } from '../resend/lost-writes.ts';
 import type { MultiOperation } from '../zookeeper/multi.ts';
 
 const MEANT = Symbol.for('curator-ts.meant-znode');
@@ -28,7 +28,7 @@ export async function findMeant(
   { zk }: Evidence,
   ops: readonly MeantOp[],
   sent: readonly MultiOperation[],
-): Promise<Finding<never>> {
+): Promise<WriteFinding<never>> {
   await Promise.all(
     sent.map(async ({ path }, index) => {
       const meant = ops[index]?.[MEANT];

@@ -4,7 +4,7 @@ import type { Stat } from 'zookeeper-protocol-ts';
 import { checkOptions } from '../checks/option-checks.ts';
 import { hasCode } from '../errors/errors.ts';
 import type { Evidence } from '../resend/evidence.ts';
-import { type Finding, NOT_APPLIED, UNKNOWN, type Write } from '../resend/lost-writes.ts';
+import { NOT_APPLIED, UNKNOWN, type Write, type WriteFinding } from '../resend/lost-writes.ts';
 import { checkNewData, checkVersion } from '../zookeeper/arguments.ts';
 import { CALLER, ON_UNANSWERED } from '../zookeeper/call.ts';
 import { ANY_VERSION, counterAfter } from '../zookeeper/counters.ts';
@@ -85,7 +85,11 @@ interface SetData {
 }
 
 /** What has become of a setData whose reply was lost. */
-export async function findSetData(evidence: Evidence, operation: SetData, idempotent: boolean): Promise<Finding<Stat>> {
+export async function findSetData(
+  evidence: Evidence,
+  operation: SetData,
+  idempotent: boolean,
+): Promise<WriteFinding<Stat>> {
   if (await evidence.lacks([operation])) return NOT_APPLIED;
   const found = idempotent ? await evidence.read(operation.path) : undefined;
   return found !== undefined && looksWritten(operation, found) ? { kind: 'applied', result: found.stat } : UNKNOWN;

@@ -27,13 +27,13 @@ import type { MultiOperation } from '../zookeeper/multi.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
 
 /** What the client knew when it stopped waiting for a reply. */
-export interface Loss {
+export interface LostReply {
   /** That of the last reply. */
   readonly zxid: Zxid;
   readonly sessionId: SessionId;
 }
 
-export interface Znode {
+export interface ObservedZnode {
   readonly path: string;
   readonly data: Buffer;
   readonly stat: Stat;
@@ -46,13 +46,13 @@ const SEQUENCE_DIGITS = 10;
 /** The evidence for the writes that were lost with one connection. */
 export class Evidence {
   readonly zk: ZooKeeper;
-  readonly #loss: Loss;
+  readonly #loss: LostReply;
   /** How many of the lost writes would have made the same ephemeral znode, by {@link keyOf}. */
   readonly #creators = new Map<string, number>();
   /** Prefix of sequential names → the znodes that this session has made with it since the loss, by {@link keyOf}. */
-  readonly #ownSequentials = new Map<string, Promise<Map<string, Znode[]>>>();
+  readonly #ownSequentials = new Map<string, Promise<Map<string, ObservedZnode[]>>>();
 
-  constructor(zk: ZooKeeper, loss: Loss) {
+  constructor(zk: ZooKeeper, loss: LostReply) {
     this.zk = zk;
     this.#loss = loss;
   }
@@ -81,7 +81,7 @@ export class Evidence {
     return zxid <= this.#loss.zxid && !this.zk.isKeeper;
   }
 
-  async read(path: string): Promise<Znode | undefined> {
+  async read(path: string): Promise<ObservedZnode | undefined> {
     try {
       return { path, ...(await this.zk.getData(path)) };
     } catch (error) {
@@ -100,7 +100,7 @@ export class Evidence {
   }
 
   /** The ephemeral znode that a create has made, with its stat at that time. Its owner is the proof. */
-  async findEphemeral(create: Create): Promise<Omit<Znode, 'data'> | undefined> {
+  async findEphemeral(create: Create): Promise<Omit<ObservedZnode, 'data'> | undefined> {
     const key = keyOf(create);
     const candidates = isSequential(modeOf(create))
       ? (await getOrCreate(this.#ownSequentials, create.path, () => this.#listOwn(create))).get(key)
@@ -171,7 +171,7 @@ export class Evidence {
     return path !== '/' && (stat === undefined || !hasLostChild(stat)) && this.keepsChildren(parentOf(path));
   }
 
-  async #listOwn(create: Create): Promise<Map<string, Znode[]>> {
+  async #listOwn(create: Create): Promise<Map<string, ObservedZnode[]>> {
     const [parent, prefix] = [parentOf(create.path), nameOf(create.path)];
     const { children } = await this.zk.getChildren(parent, { replyBytesMax: LONGEST_REPLY_BYTES }).catch((error) => {
       if (hasCode(error, 'NO_NODE')) return { children: [] };
@@ -190,7 +190,7 @@ export class Evidence {
     return { path, stat: await this.zk.exists(path) };
   }
 
-  #isOwnAndNew(found: { path: string; stat: Stat | undefined }): found is Omit<Znode, 'data'> {
+  #isOwnAndNew(found: { path: string; stat: Stat | undefined }): found is Omit<ObservedZnode, 'data'> {
     return found.stat?.ephemeralOwner === this.zk.sessionId && found.stat.czxid > this.#loss.zxid;
   }
 }

@@ -12,25 +12,25 @@ import { getOrCreate } from '../collections/get-or-create.ts';
 import { ConnectionLossError } from '../errors/errors.ts';
 import { isOutage } from '../errors/failure-table.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
-import { Evidence, type Loss } from './evidence.ts';
+import { Evidence, type LostReply } from './evidence.ts';
 
-export type Finding<Result = unknown> =
+export type WriteFinding<Result = unknown> =
   { readonly kind: 'not applied' | 'unknown' } | { readonly kind: 'applied'; readonly result: Result };
 
-export const NOT_APPLIED: Finding<never> = { kind: 'not applied' };
-export const UNKNOWN: Finding<never> = { kind: 'unknown' };
+export const NOT_APPLIED: WriteFinding<never> = { kind: 'not applied' };
+export const UNKNOWN: WriteFinding<never> = { kind: 'unknown' };
 
 /** What an operation knows of its write. */
 export interface Write<Result = unknown> {
   /** For the error: the call, and the path as its caller gave it. */
   readonly name: string;
   readonly path: string | undefined;
-  look(evidence: Evidence): Promise<Finding<Result>>;
+  look(evidence: Evidence): Promise<WriteFinding<Result>>;
 }
 
-export interface LostWrite extends Loss {
+export interface LostWrite extends LostReply {
   readonly write: Write;
-  finding?: Finding;
+  finding?: WriteFinding;
 }
 
 export class LostWrites {
@@ -74,8 +74,8 @@ export class LostWrites {
 }
 
 /** Rejects only in an outage. A look that is refused, as for its ACL, leaves the outcome unknown. */
-export async function findOut(zk: ZooKeeper, lostWrites: readonly LostWrite[]): Promise<Finding[]> {
-  const orUnknown = (error: unknown): Finding => {
+export async function findOut(zk: ZooKeeper, lostWrites: readonly LostWrite[]): Promise<WriteFinding[]> {
+  const orUnknown = (error: unknown): WriteFinding => {
     if (isOutage(error)) throw error;
     return UNKNOWN;
   };

@@ -5,7 +5,7 @@ import type { Login } from './connection-login.ts';
 import type { ServerFeatures } from './features/server-features.ts';
 import type { LeaseTerms } from './lease.ts';
 import type { Connection, HostAddress, Ports, Transport } from './ports.ts';
-import type { Backoff } from './timing/reconnect-and-ping-timing.ts';
+import type { ReconnectBackoff } from './timing/reconnect-and-ping-timing.ts';
 
 /** Callbacks to the owner of the session. */
 export interface SessionHandler {
@@ -81,7 +81,7 @@ export interface SessionOptions {
   /** A session to close on the servers before this one is opened. */
   readonly former?: SessionKey | undefined;
   /** That of the session before this one. */
-  readonly backoff?: Backoff | undefined;
+  readonly backoff?: ReconnectBackoff | undefined;
   /** The largest request sent, bytes. */
   readonly frameBytesMax?: number | undefined;
   /**

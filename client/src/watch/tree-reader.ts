@@ -36,7 +36,7 @@ const NAME_BYTES = 64;
 /** To ask whether the server obeys a limit. There is no such znode. */
 const PROBE: readonly MultiReadOperation[] = [{ kind: 'getData', path: '/zookeeper/limits' }];
 
-export interface WantedZnode {
+export interface ZnodeToRead {
   readonly path: string;
   /** Whether its children are wanted too. */
   readonly lists: boolean;
@@ -99,7 +99,7 @@ export class TreeReader {
    * Calls `onFound` at each znode's last reply, before any later event is delivered.
    * @throws NoAuthError if the root is unreadable
    */
-  async read<Wanted extends WantedZnode>(
+  async read<Wanted extends ZnodeToRead>(
     pass: ReadPass,
     znodes: readonly Wanted[],
     onFound: (znode: Wanted, found: FoundZnode) => void,
@@ -140,7 +140,7 @@ export class TreeReader {
     return count >= JOINED_READS_MIN && this.#batchReadsMax > 1 && watcher === undefined && zk.offers(OpCode.multiRead);
   }
 
-  #isWorthProbing(pass: ReadPass, znodes: readonly WantedZnode[]): boolean {
+  #isWorthProbing(pass: ReadPass, znodes: readonly ZnodeToRead[]): boolean {
     // After a round that is not full, little is left to read.
     if (this.#obeysLimit !== undefined || this.#hasSmallValues || znodes.length < ROUND_ZNODES_MAX) return false;
     return this.#mayJoin(pass, znodes.filter(({ joins }) => joins).length);

@@ -24,7 +24,7 @@ import type { Watcher } from '../session/watch-registry.ts';
 import { CREATOR } from './ephemeral-writes.ts';
 
 /** How a znode is created. */
-export interface CreateOptions {
+export interface SessionCreateOptions {
   /** Strings are sent as UTF-8. Empty by default. */
   readonly data?: Uint8Array | string | undefined;
   /** `CreateMode.PERSISTENT` by default. */
@@ -38,7 +38,7 @@ export interface CreateOptions {
 }
 
 /** A change of the ensemble: either joining and leaving servers, or a complete list of members. */
-export interface ReconfigOptions {
+export interface Reconfiguration {
   /** `server.4=host:2888:3888:participant;2181` for each server that joins, or changes. */
   readonly joining?: readonly string[] | undefined;
   /** The numbers of the servers that leave. */
@@ -176,7 +176,7 @@ export interface Wiring {
  */
 export function toWireCreate(
   path: string,
-  { data, mode = CreateMode.PERSISTENT, acl = OPEN_ACL, ttlMs }: CreateOptions,
+  { data, mode = CreateMode.PERSISTENT, acl = OPEN_ACL, ttlMs }: SessionCreateOptions,
   { chroot, toData }: Wiring,
   prefix = '',
 ): WireCreate {

@@ -10,12 +10,19 @@ import {
 } from 'zookeeper-protocol-ts';
 import { errorFromCode, InvalidArgumentError, MarshallingFailedError, type ZooKeeperError } from '../errors/errors.ts';
 import type { Chroot } from '../session/chroot.ts';
-import { type CreateOptions, checkNewData, checkPath, checkVersion, toWireCreate, type Wiring } from './arguments.ts';
+import {
+  checkNewData,
+  checkPath,
+  checkVersion,
+  type SessionCreateOptions,
+  toWireCreate,
+  type Wiring,
+} from './arguments.ts';
 import { createRefusal } from './create-refusal.ts';
 
 /** One operation of a multi. The meaning of the fields is that of the method of the same name. */
 export type MultiOperation =
-  | ({ readonly kind: 'create'; readonly path: string } & CreateOptions)
+  | ({ readonly kind: 'create'; readonly path: string } & SessionCreateOptions)
   | { readonly kind: 'delete'; readonly path: string; readonly version?: number | undefined }
   | {
       readonly kind: 'setData';

@@ -2,7 +2,7 @@
 import { OpCode, opCodeName, type WatcherType } from 'zookeeper-protocol-ts';
 import { checkOptions, optionNames } from '../checks/option-checks.ts';
 import type { Watcher } from '../session/watch-registry.ts';
-import type { CreateOptions, ReconfigOptions } from './arguments.ts';
+import type { Reconfiguration, SessionCreateOptions } from './arguments.ts';
 import type { CallOptions } from './call.ts';
 
 /** Sets a one-shot watch: see {@link Watcher}. */
@@ -22,7 +22,7 @@ export interface VersionOptions extends CallOptions {
 }
 
 /** Which watches of a path are removed. */
-export interface RemoveWatchesOptions extends CallOptions {
+export interface SessionRemoveWatchesOptions extends CallOptions {
   /** The watcher to remove. By default, all watchers of the path. */
   readonly watcher?: Watcher | undefined;
   /**
@@ -35,7 +35,7 @@ export interface RemoveWatchesOptions extends CallOptions {
 
 const CALL = { signal: true, timeoutMs: true } as const;
 const PLAIN = optionNames<keyof CallOptions>(CALL);
-const CREATE = optionNames<keyof (CallOptions & CreateOptions)>({
+const CREATE = optionNames<keyof (CallOptions & SessionCreateOptions)>({
   ...CALL,
   data: true,
   mode: true,
@@ -56,10 +56,13 @@ const BY_OPERATION: ReadonlyMap<OpCode, ReadonlySet<string>> = new Map([
   [OpCode.getData, WATCH],
   [OpCode.getChildren2, optionNames<keyof ListOptions>({ ...CALL, watcher: true, replyBytesMax: true })],
   [OpCode.addWatch, optionNames<keyof CallOptions | 'recursive'>({ ...CALL, recursive: true })],
-  [OpCode.removeWatches, optionNames<keyof RemoveWatchesOptions>({ ...CALL, watcher: true, type: true, local: true })],
+  [
+    OpCode.removeWatches,
+    optionNames<keyof SessionRemoveWatchesOptions>({ ...CALL, watcher: true, type: true, local: true }),
+  ],
   [
     OpCode.reconfig,
-    optionNames<keyof (CallOptions & ReconfigOptions)>({
+    optionNames<keyof (CallOptions & Reconfiguration)>({
       ...CALL,
       joining: true,
       leaving: true,

@@ -68,7 +68,7 @@ export function orRejection<T>(call: () => Promise<T>): Promise<T> {
 }
 
 /** `work` starts at once, so calls take effect in their order. It must give up when its signal fires. */
-type Work<T> = (signal: AbortSignal) => Promise<T>;
+type LimitedWork<T> = (signal: AbortSignal) => Promise<T>;
 
 export interface RequestTerms {
   /** The size of the data that the call holds while it waits. */
@@ -99,19 +99,19 @@ export class LimitedCalls {
   }
 
   /** A call that waits for other clients. @throws AcquireTimeoutError */
-  async waitForOthers<T>(call: string, options: CallLimit, work: Work<T>): Promise<T> {
+  async waitForOthers<T>(call: string, options: CallLimit, work: LimitedWork<T>): Promise<T> {
     checkOptions(call, options, OPTIONS);
     const { signal, timeoutMs } = options;
     return await withinTime({ client: this.#client, path: this.#path, signal, timeoutMs }, work);
   }
 
   /** A call that waits for a server. Only its own options limit its time. @throws OperationTimeoutError */
-  run<T>(call: string, options: CallLimit, work: Work<T>): Promise<T> {
+  run<T>(call: string, options: CallLimit, work: LimitedWork<T>): Promise<T> {
     return this.#run(call, options, work, NO_TERMS);
   }
 
   /** {@link run} for a call that changes znodes, so a drain waits for it. */
-  write<T>(call: string, options: CallLimit, work: Work<T>): Promise<T> {
+  write<T>(call: string, options: CallLimit, work: LimitedWork<T>): Promise<T> {
     const endWrite = workloadOf(this.#client).addWrite();
     return this.run(call, options, work).finally(endWrite);
   }
@@ -121,7 +121,7 @@ export class LimitedCalls {
    * call: `operationTimeoutMs`, and in an outage the retry policy.
    * @throws OperationTimeoutError, ConnectionLossError
    */
-  async request<T>(call: string, options: CallLimit, work: Work<T>, terms: RequestTerms = NO_TERMS): Promise<T> {
+  async request<T>(call: string, options: CallLimit, work: LimitedWork<T>, terms: RequestTerms = NO_TERMS): Promise<T> {
     const client = this.#client;
     const outage = OutageLimit.join(client);
     const endWrite = terms.isRead ? undefined : workloadOf(client).addWrite();
@@ -134,7 +134,7 @@ export class LimitedCalls {
     }
   }
 
-  async #run<T>(call: string, options: CallLimit, work: Work<T>, terms: RunTerms): Promise<T> {
+  async #run<T>(call: string, options: CallLimit, work: LimitedWork<T>, terms: RunTerms): Promise<T> {
     try {
       checkOptions(call, options, OPTIONS);
       const { outage, defaultMs, dataBytes, isUncounted } = terms;

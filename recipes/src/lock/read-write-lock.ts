@@ -19,7 +19,7 @@ import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { isLate, refuseIfStopped } from '../ownership/stopped-counter.ts';
 import { snapshot } from '../serializer/snapshot.ts';
-import { checkLockOptions, type Entry, FairLock, type LockOptions } from './fair-lock.ts';
+import { checkLockOptions, FairLock, type LockOptions, type ReentryOptions } from './fair-lock.ts';
 
 /** The holder of the read lock asked for the write lock, which would deadlock. Release the read lock first. */
 export class LockUpgradeError extends ZooKeeperError {
@@ -79,19 +79,19 @@ export class InterProcessReadWriteLock {
     });
   }
 
-  #refuseReader({ owner }: Entry): undefined {
+  #refuseReader({ owner }: ReentryOptions): undefined {
     if (this.readLock.holdOf(owner) === undefined) return;
     throw new LockUpgradeError(`release the read lock of ${this.path} before acquiring its write lock`, {
       path: this.path,
     });
   }
 
-  #placeForReader(options: Entry): Promise<OwnedZnode> | undefined {
+  #placeForReader(options: ReentryOptions): Promise<OwnedZnode> | undefined {
     const writing = this.writeLock.holdOf(options.owner);
     return writing && this.#downgrade(writing, options);
   }
 
-  async #downgrade(writing: Ownership, { signal }: Entry): Promise<OwnedZnode> {
+  async #downgrade(writing: Ownership, { signal }: ReentryOptions): Promise<OwnedZnode> {
     // The name is unique, so we can find and delete the znode even after a lost reply.
     const uuid = randomUuid(internalsOf(this.#client).random);
     const sequence = writing.path.slice(writing.path.lastIndexOf(WRITER) + WRITER.length);

@@ -21,11 +21,11 @@ const JOINING: Phase = { kind: 'joining' };
 
 /** The callers of one line. */
 export class CallOrder {
-  last: Caller | undefined;
+  last: OrderedCall | undefined;
   /** How often a caller has had to join again. */
   losses = 0;
   /** The znodes of the callers that wait for the previous caller's place. */
-  unplaced: Map<Caller, OwnedZnode> | undefined;
+  unplaced: Map<OrderedCall, OwnedZnode> | undefined;
 
   /** The znodes of later callers that stand in front of this placed one. They are about to be given up. */
   overtakersOf({ token }: OwnedZnode): OwnedZnode[] {
@@ -39,12 +39,12 @@ export class CallOrder {
 }
 
 /** One acquire, until it is granted or has failed. */
-export class Caller {
+export class OrderedCall {
   readonly #order: CallOrder;
   readonly #number: number;
   readonly #wake: () => void;
-  #earlier: Caller | undefined;
-  #later: Caller | undefined;
+  #earlier: OrderedCall | undefined;
+  #later: OrderedCall | undefined;
   #phase = ABSENT;
   /** The order's `losses` when it sent its create. */
   #lossesAtJoin = 0;
@@ -60,7 +60,7 @@ export class Caller {
     this.#order = order;
     this.#number = number;
     this.#wake = wake;
-    let [earlier, later]: (Caller | undefined)[] = [order.last, undefined];
+    let [earlier, later]: (OrderedCall | undefined)[] = [order.last, undefined];
     while (earlier !== undefined && earlier.#number > number) [earlier, later] = [earlier.#earlier, earlier];
     this.#earlier = earlier;
     this.#later = later;
@@ -75,7 +75,7 @@ export class Caller {
   /** Whether its create would follow those of all earlier callers. */
   mayJoin(): boolean {
     const earlier = this.#earlier;
-    this.#isHeldUp = earlier !== undefined && (Caller.#isAbsent(earlier) || earlier.#mayHaveToMakeWay);
+    this.#isHeldUp = earlier !== undefined && (OrderedCall.#isAbsent(earlier) || earlier.#mayHaveToMakeWay);
     return !this.#isHeldUp;
   }
 
@@ -93,7 +93,8 @@ export class Caller {
   compare(znode: OwnedZnode): 'behind' | 'ahead' | 'unknown' {
     const earlier = this.#earlier;
     const theirs = earlier === undefined ? undefined : earlier.#phase;
-    if (Caller.#isAbsent(earlier) || (theirs && 'znode' in theirs && theirs.znode.token > znode.token)) return 'ahead';
+    if (OrderedCall.#isAbsent(earlier) || (theirs && 'znode' in theirs && theirs.znode.token > znode.token))
+      return 'ahead';
     this.#isHeldUp = theirs !== undefined && theirs.kind !== 'placed';
     return this.#isHeldUp ? 'unknown' : 'behind';
   }
@@ -110,20 +111,20 @@ export class Caller {
     if (later === undefined) this.#order.last = earlier;
     else {
       later.#earlier = earlier;
-      if (later.#isHeldUp || Caller.#isAbsent(earlier)) later.#wake();
+      if (later.#isHeldUp || OrderedCall.#isAbsent(earlier)) later.#wake();
     }
     this.#order.unplaced?.delete(this);
     this.#tellPlaced();
   }
 
-  withEarlier(): Caller[] {
-    const callers: Caller[] = [];
-    for (let each: Caller | undefined = this; each !== undefined; each = each.#earlier) callers.push(each);
+  withEarlier(): OrderedCall[] {
+    const callers: OrderedCall[] = [];
+    for (let each: OrderedCall | undefined = this; each !== undefined; each = each.#earlier) callers.push(each);
     return callers;
   }
 
   placed(): Promise<void> | undefined {
-    if (this.#phase.kind === 'placed' && !Caller.#isAbsent(this)) return undefined;
+    if (this.#phase.kind === 'placed' && !OrderedCall.#isAbsent(this)) return undefined;
     return new Promise((resolve) => {
       this.#placedListeners ??= [];
       this.#placedListeners.push(resolve);
@@ -134,7 +135,7 @@ export class Caller {
     return this.#phase.kind !== 'placed' && this.#lossesAtJoin < this.#order.losses;
   }
 
-  static #isAbsent(caller: Caller | undefined): boolean {
+  static #isAbsent(caller: OrderedCall | undefined): boolean {
     if (caller === undefined) return false;
     const phase = caller.#phase;
     return 'znode' in phase ? !phase.znode.isOfThisSession : phase.kind === 'absent';

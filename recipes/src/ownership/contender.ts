@@ -8,11 +8,11 @@
  */
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { type Next, RecipeLoop } from '../waiting/recipe-loop.ts';
-import { type Call, type ContenderOptions, LockNodes } from './lock-nodes.ts';
+import { type ContenderOptions, type LockCall, LockNodes } from './lock-nodes.ts';
 import type { OwnedZnode } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
 
-interface Request extends Call {
+interface Request extends LockCall {
   readonly onRefusal?: ((error: unknown) => void) | undefined;
 }
 
@@ -39,7 +39,7 @@ export class Contender {
    * 3. Our znode is watched, and events arrive in order, so it existed when its last predecessor went. Or it is new.
    * 4. The handle holds only in the znode's own session, and only while that session is certain to live.
    */
-  async #step(call: Call): Promise<Next<Ownership[] | undefined>> {
+  async #step(call: LockCall): Promise<Next<Ownership[] | undefined>> {
     const nodes = this.#nodes;
     const next = await nodes.createInCallOrder(call);
     if (next !== undefined) return next;

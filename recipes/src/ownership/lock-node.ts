@@ -1,6 +1,6 @@
 /** A contender in one line, from the start of an acquire: its znode, its place, and its watches on its predecessors. */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { Caller } from './call-order.ts';
+import { OrderedCall } from './call-order.ts';
 import { Line, type Place } from './line.ts';
 import type { Joined } from './lock-batcher.ts';
 import type { Naming } from './naming.ts';
@@ -32,7 +32,7 @@ export class LockNode {
   readonly #handsOver: boolean;
   readonly #wake: () => void;
   readonly #callNumber: number | undefined;
-  #caller: Caller | undefined;
+  #caller: OrderedCall | undefined;
   /** It is kept during outages and while we own. */
   #znode: OwnedZnode | undefined;
   /** Present while our znode waits. */
@@ -61,7 +61,7 @@ export class LockNode {
 
   /** Later callers of this client wait for this one, until {@link endCall}. */
   beginCall(): void {
-    if (this.#callNumber !== undefined) this.#caller ??= new Caller(this.line.calls, this.#callNumber, this.#wake);
+    if (this.#callNumber !== undefined) this.#caller ??= new OrderedCall(this.line.calls, this.#callNumber, this.#wake);
   }
 
   get znode(): OwnedZnode | undefined {

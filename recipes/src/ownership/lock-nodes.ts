@@ -35,7 +35,7 @@ export interface ContenderOptions
   readonly onJoined?: (() => void) | undefined;
 }
 
-export interface Call {
+export interface LockCall {
   readonly signal: AbortSignal;
   /** Whether it waits for other contenders. It always waits for a server. */
   readonly mayWait: boolean;
@@ -94,7 +94,7 @@ export class LockNodes {
   }
 
   /** Undefined once the znodes exist, and stand behind those of this client's earlier calls. */
-  async createInCallOrder({ signal, mayWait }: Call): Promise<Next<undefined> | undefined> {
+  async createInCallOrder({ signal, mayWait }: LockCall): Promise<Next<undefined> | undefined> {
     if (this.znode === undefined) {
       if (!mayWait && (await this.#isStillTaken(signal))) return done(undefined);
       if (!this.#nodes.every((node) => node.mayJoin())) return SLEEP;
@@ -107,7 +107,7 @@ export class LockNodes {
   }
 
   /** Those of the first line that has any. `lost`: one of our znodes is not in its line. */
-  async findPredecessors({ signal }: Call): Promise<Predecessors | 'none' | 'lost'> {
+  async findPredecessors({ signal }: LockCall): Promise<Predecessors | 'none' | 'lost'> {
     for (const node of this.#nodes) {
       if (node.isFirst) continue;
       const names = await node.predecessors(signal);
@@ -117,7 +117,7 @@ export class LockNodes {
     return 'none';
   }
 
-  async watch({ node, names }: Predecessors, { signal }: Call): Promise<Next<never>> {
+  async watch({ node, names }: Predecessors, { signal }: LockCall): Promise<Next<never>> {
     if (!(await node.watch(names, signal))) return this.startOver();
     if (this.#nodes.length === 1) return SLEEP;
     this.#patience ??= new ListPatience(this.#client);
@@ -141,7 +141,7 @@ export class LockNodes {
     return done(undefined);
   }
 
-  async confirmAndGrant({ signal, mayWait }: Call): Promise<Next<Ownership[]>> {
+  async confirmAndGrant({ signal, mayWait }: LockCall): Promise<Next<Ownership[]>> {
     if (this.#whole !== undefined) return this.startOver();
     const nodes = this.#nodes;
     if (!nodes.every(isConfirmed)) {

@@ -19,7 +19,7 @@ import type { Ending, RunningState } from './run-end.ts';
 import type { OpenTick, StoredError } from './schedule-znodes.ts';
 
 /** What a schedule does at each tick. */
-export interface Task {
+export interface TickTask {
   readonly work: (leadership: Ownership, tick: Date) => unknown;
   /** The work returns only if it is done, even after its signal has fired. */
   readonly isAllOrNothing?: boolean | undefined;
@@ -28,10 +28,10 @@ export interface Task {
 }
 
 /** What an attempt needs of its instance. */
-export interface AttemptScope {
+export interface TickScope {
   readonly client: CuratorFramework;
   readonly path: string;
-  readonly task: Task;
+  readonly task: TickTask;
   readonly timeoutMs: number;
   readonly overruns: Overruns;
 }
@@ -57,8 +57,8 @@ const EVENTS: Record<Ending['outcome'], WorkMessage['event']> = {
   interrupted: 'gives back',
 };
 
-export class Attempt {
-  readonly #scope: AttemptScope;
+export class TickAttempt {
+  readonly #scope: TickScope;
   readonly #leadership: Ownership;
   readonly #state: RunningState;
   /** On the client's clock. */
@@ -69,7 +69,7 @@ export class Attempt {
   readonly #ended = new AbortController();
   #end: ((ending: Ending) => void) | undefined;
 
-  constructor(scope: AttemptScope, leadership: Ownership, state: RunningState) {
+  constructor(scope: TickScope, leadership: Ownership, state: RunningState) {
     this.#scope = scope;
     this.#leadership = leadership;
     this.#state = state;

@@ -1,7 +1,7 @@
 /** Decides what the leader does next. It weighs the tick that is due against a failure's pause, `runNow` and `pause`. */
 import { RETRY_PAUSE_MS_MAX } from '../work/failure-policy.ts';
-import { nextStep, type Plan } from './next-step.ts';
-import type { OpenTick, ScheduleState, StoredSchedule } from './schedule-znodes.ts';
+import { nextStep, type TickPlan } from './next-step.ts';
+import type { OpenTick, ScheduleState, ScheduleZnodes } from './schedule-znodes.ts';
 
 /** `state` is to be stored first. */
 export type NextAttempt = { readonly state: ScheduleState } & (
@@ -21,8 +21,8 @@ export interface Situation {
 
 /** No attempt is running. */
 export function nextAttempt(
-  plan: Plan,
-  stored: Pick<StoredSchedule, 'lastTick' | 'state'>,
+  plan: TickPlan,
+  stored: Pick<ScheduleZnodes, 'lastTick' | 'state'>,
   situation: Situation,
 ): NextAttempt {
   const { now, isPaused, requestedAt } = situation;

@@ -2,10 +2,10 @@
 
 import { movedTick } from '../work/moved-tick.ts';
 import { latestTick, type TickAfter, type Timing, ticksOf } from '../work/ticks.ts';
-import type { CatchUp, ScheduleState, StoredSchedule } from './schedule-znodes.ts';
+import type { CatchUp, ScheduleState, ScheduleZnodes } from './schedule-znodes.ts';
 
 /** A schedule as this instance was told it. */
-export interface Plan {
+export interface TickPlan {
   readonly timing: Timing;
   readonly tickAfter: TickAfter;
   readonly catchUp: CatchUp;
@@ -21,8 +21,8 @@ const LATE_MS_MAX = 60_000;
 
 /** `joinedAt` is the time at which this instance started the schedule. */
 export function nextStep(
-  plan: Plan,
-  stored: Pick<StoredSchedule, 'lastTick' | 'state'>,
+  plan: TickPlan,
+  stored: Pick<ScheduleZnodes, 'lastTick' | 'state'>,
   { now, joinedAt }: { readonly now: number; readonly joinedAt: number },
 ): Step {
   const { catchUp } = plan;
@@ -42,8 +42,8 @@ export function nextStep(
 }
 
 function sinceOf(
-  { timing, tickAfter, owesCurrentPeriod }: Plan,
-  { lastTick, state }: Pick<StoredSchedule, 'lastTick' | 'state'>,
+  { timing, tickAfter, owesCurrentPeriod }: TickPlan,
+  { lastTick, state }: Pick<ScheduleZnodes, 'lastTick' | 'state'>,
   { now, joinedAt }: { readonly now: number; readonly joinedAt: number },
 ): number {
   if (owesCurrentPeriod) {
@@ -69,7 +69,7 @@ function sinceOf(
 
 /** The tick after `from` that a former timing owes, unless the new one makes up for it. */
 function missedOf(
-  { timing, tickAfter, catchUp, owesCurrentPeriod }: Plan,
+  { timing, tickAfter, catchUp, owesCurrentPeriod }: TickPlan,
   state: ScheduleState | undefined,
   { from, now }: { readonly from: number; readonly now: number },
 ): number | undefined {

@@ -8,7 +8,7 @@ import {
   toFailurePolicy,
 } from '../work/failure-policy.ts';
 import { toFailure } from '../work/stored-failure.ts';
-import type { Plan } from './next-step.ts';
+import type { TickPlan } from './next-step.ts';
 import type { OpenTick, ScheduleState, StoredRun } from './schedule-znodes.ts';
 
 /** The state while an attempt runs. */
@@ -28,7 +28,7 @@ export type Ending = { readonly durationMs: number } & (
 );
 
 /** @throws InvalidArgumentError */
-export function toTickPolicy(plan: Plan, options: Parameters<typeof toFailurePolicy>[0]): FailurePolicy {
+export function toTickPolicy(plan: TickPlan, options: Parameters<typeof toFailurePolicy>[0]): FailurePolicy {
   // These two promise to leave nothing out, so only the program may set them a limit.
   const keepsTrying = plan.catchUp === 'all' || plan.owesCurrentPeriod;
   const policy = toFailurePolicy(options, {

@@ -9,18 +9,18 @@
 
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { describeFailure, internalsOf, isRefused, isTransient, readFailure } from 'zookeeper-client-ts/internal';
-import { type Claim, claimsPathOf, fromClaimLabel, toClaimLabel, toKeyList } from './layout.ts';
+import { claimsPathOf, fromClaimLabel, type LockReport, toClaimLabel, toKeyList } from './layout.ts';
 import { type FolderOptions, ListFolder } from './list-folder.ts';
 
 const NO_KEYS = toKeyList([]);
 
-export class Claims {
+export class LockReports {
   readonly folder: ListFolder;
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #options: FolderOptions;
   #own = NO_KEYS;
-  #all = new Map<string, Claim>();
+  #all = new Map<string, LockReport>();
   /** After a refusal, nothing is sent until {@link retry}. */
   #state: 'used' | 'refused' | 'retried' = 'used';
 
@@ -32,7 +32,7 @@ export class Claims {
   }
 
   /** By uuid. Undefined if one has gone: its member has probably gone too, so read the members first. */
-  async read(): Promise<ReadonlyMap<string, Claim> | undefined> {
+  async read(): Promise<ReadonlyMap<string, LockReport> | undefined> {
     const before = this.#all;
     await this.#unlessRefused(async () => {
       const listed = await this.folder.list().catch((error: unknown) => this.#createFolder(error));
@@ -45,7 +45,7 @@ export class Claims {
     return [...before.keys()].every((uuid) => this.#all.has(uuid)) ? this.#all : undefined;
   }
 
-  publish(claim: Claim): Promise<void> {
+  publish(claim: LockReport): Promise<void> {
     this.#own = claim.keys;
     return this.#unlessRefused(async () => {
       if (this.folder.shows(claim.keys, toClaimLabel(claim))) return;

@@ -14,7 +14,7 @@ import { pauseWhileOpen } from '../waiting/pause.ts';
 import type { Admission } from './admission.ts';
 import type { Standing } from './assignment.ts';
 import { lockPathOf } from './layout.ts';
-import type { RunEnd, RunLog } from './run-log.ts';
+import type { KeyRunEnd, RunLog } from './run-log.ts';
 
 /** What the keys of an instance share. */
 export interface KeyScope {
@@ -129,7 +129,7 @@ export class KeyOwner {
     );
     this.#ownership = undefined;
     this.#pauses.resetIfSteady(client.clock.now() - startedAt);
-    const end: RunEnd = failure === undefined ? { outcome: outcomeOf(reason) } : { outcome: 'failed', ...failure };
+    const end: KeyRunEnd = failure === undefined ? { outcome: outcomeOf(reason) } : { outcome: 'failed', ...failure };
     log.onEnd(this.#key, end, this.#pauses.failures + 1);
     return end.outcome === 'failed' || end.outcome === 'returned';
   }

@@ -62,7 +62,7 @@ export function fromMemberName(name: string): Member | undefined {
 export const wantsEven = ({ uuid }: Pick<Member, 'uuid'>): boolean => hasMarkedUuid(uuid);
 
 /** What an instance says of its locks. */
-export interface Claim {
+export interface LockReport {
   readonly keys: KeyList;
   /** The {@link toRosterName} of its plan. It shows that the instance was alive after those members had joined. */
   readonly roster: string;
@@ -74,9 +74,9 @@ export const toRosterName = (members: readonly Member[]): string =>
   fingerprintOf(members.map(({ uuid }) => uuid).join()).toString(16);
 
 /** A claim's name has this where a member's has its id. */
-export const toClaimLabel = ({ roster, state }: Claim): string => `${roster}-${state}`;
+export const toClaimLabel = ({ roster, state }: LockReport): string => `${roster}-${state}`;
 
-export function fromClaimLabel(label: string): Omit<Claim, 'keys'> {
+export function fromClaimLabel(label: string): Omit<LockReport, 'keys'> {
   const [roster = '', state] = label.split('-');
   return { roster, state: state === 'idle' || state === 'draining' ? state : 'asking' };
 }

@@ -26,7 +26,7 @@ export interface FolderOptions {
   readonly report: (error: unknown) => void;
 }
 
-export interface Listed extends Member {
+export interface ListedMember extends Member {
   readonly name: string;
 }
 
@@ -37,7 +37,7 @@ export class ListFolder {
   readonly #watches: OneShotWatches;
   /** The client's `stateChanges` at the last list. */
   #stateChanges: number | undefined;
-  #listed: readonly Listed[] = [];
+  #listed: readonly ListedMember[] = [];
   /** Our znodes: those in the last list, and those that were sent and may still appear. */
   readonly #ownNames = new Set<string>();
   /** By name. Only those of listed znodes are kept. */
@@ -51,7 +51,7 @@ export class ListFolder {
   }
 
   /** Sorted by uuid, and none twice. @throws NoNodeError */
-  async list(): Promise<Listed[]> {
+  async list(): Promise<ListedMember[]> {
     // Servers that were restored from a backup may show an earlier state, and fire no watch for that.
     if (this.#stateChanges !== internalsOf(this.#client).stateChanges) this.doubt();
     this.#stateChanges = internalsOf(this.#client).stateChanges;
@@ -66,7 +66,7 @@ export class ListFolder {
 
   /** The key lists of these znodes, by name. `isWhole` is false if one of them has gone since it was listed. */
   async readLists(
-    listed: readonly Listed[],
+    listed: readonly ListedMember[],
     known: KeyList,
   ): Promise<{ readonly lists: ReadonlyMap<string, KeyList>; readonly isWhole: boolean }> {
     const lists = this.#lists.set(known.name, known);
@@ -121,7 +121,7 @@ export class ListFolder {
   }
 
   #note(names: readonly string[]): void {
-    const listed: Listed[] = [];
+    const listed: ListedMember[] = [];
     const strangers: string[] = [];
     for (const name of names.toSorted()) {
       const member = fromMemberName(name);
@@ -136,7 +136,7 @@ export class ListFolder {
   }
 
   /** False if the znode has gone. */
-  async #readList({ name, list }: Listed, reader: Reader | undefined): Promise<boolean> {
+  async #readList({ name, list }: ListedMember, reader: Reader | undefined): Promise<boolean> {
     const { signal, report } = this.#options;
     const path = joinPath(this.path, name);
     const reading =

@@ -5,11 +5,11 @@ import { internalsOf, REPEATABLE } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { HEAD, keysPathOf, LAYOUT_VERSION, membersPathOf, versionOf } from './layout.ts';
-import { type FolderOptions, type Listed, ListFolder, PLAIN } from './list-folder.ts';
+import { type FolderOptions, type ListedMember, ListFolder, PLAIN } from './list-folder.ts';
 
-export type View =
+export type RosterView =
   /** `members` is sorted by uuid, and has none twice. */
-  | { readonly kind: 'ours'; readonly head: Stat; readonly members: readonly Listed[] }
+  | { readonly kind: 'ours'; readonly head: Stat; readonly members: readonly ListedMember[] }
   | { readonly kind: 'refused'; readonly head: Stat; readonly error: RecipeStateError };
 
 export class Roster {
@@ -31,7 +31,7 @@ export class Roster {
   }
 
   /** Reads what has changed. Undefined if znodes were missing, and have been created. */
-  async read(): Promise<View | undefined> {
+  async read(): Promise<RosterView | undefined> {
     // Servers that were restored from a backup may show an earlier state, and fire no watch for that.
     if (this.#stateChanges !== internalsOf(this.#client).stateChanges) this.#watches.doubt(this.#path);
     this.#stateChanges = internalsOf(this.#client).stateChanges;

@@ -23,12 +23,12 @@ export interface ShardsEvents {
   readonly closed: readonly [];
 }
 
-export type RunEnd =
+export type KeyRunEnd =
   { readonly outcome: 'returned' | 'stopped' | 'lost' } | { readonly outcome: 'failed'; readonly error: unknown };
 
 /** A line names so many keys, and counts the others. */
 const NAMED_KEYS_MAX = 3;
-const EVENTS: Record<RunEnd['outcome'], WorkMessage['event']> = {
+const EVENTS: Record<KeyRunEnd['outcome'], WorkMessage['event']> = {
   returned: 'finishes',
   stopped: 'gives back',
   lost: 'loses',
@@ -108,7 +108,7 @@ export class RunLog {
     });
   }
 
-  onEnd(key: string, end: RunEnd, attempt: number): void {
+  onEnd(key: string, end: KeyRunEnd, attempt: number): void {
     const wasOwned = this.#disown(key);
     this.#running.delete(key);
     this.#publish(end.outcome, key);
@@ -163,7 +163,7 @@ export class RunLog {
     if (this.#events.has('ownedKeysChanged')) this.#events.emit('ownedKeysChanged', this.ownedKeys);
   };
 
-  #publishWork(key: string, event: WorkMessage['event'], end?: RunEnd): void {
+  #publishWork(key: string, event: WorkMessage['event'], end?: KeyRunEnd): void {
     publishWork(() => ({ what: this.#describe(key), event, error: end?.outcome === 'failed' ? end.error : undefined }));
   }
 

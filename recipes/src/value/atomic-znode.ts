@@ -26,7 +26,7 @@ import { checkRecipe } from '../call/recipe-arguments.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { deserialize, type Serializer, serialize, withoutChecks } from '../serializer/serializer.ts';
-import { Backoff } from '../waiting/conflict-backoff.ts';
+import { ConflictBackoff } from '../waiting/conflict-backoff.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import { takeTurn } from '../waiting/take-turn.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
@@ -115,7 +115,7 @@ export class AtomicZnode<T, Missing> {
   /** @internal The cached numbers limit their calls with it too. */
   readonly calls: LimitedCalls;
   /** Outlives a change, so that the next one need not find out again how many writers there are. */
-  readonly #backoff: Backoff;
+  readonly #backoff: ConflictBackoff;
   readonly #comparisons: Comparisons;
   /** What the last `compareAndSet` found. */
   #compared: Buffer | undefined;
@@ -128,7 +128,7 @@ export class AtomicZnode<T, Missing> {
     this.path = path;
     this.#parts = parts;
     this.calls = new LimitedCalls(client, path);
-    this.#backoff = new Backoff(client);
+    this.#backoff = new ConflictBackoff(client);
     this.#comparisons = new Comparisons(client, path);
   }
 
@@ -333,7 +333,7 @@ const DEFAULT_TRIES = 100;
 /**
  * The retry policy for one change. Its pauses grow with the time that a try takes, and so with the number of writers.
  */
-function growingRetry(backoff: Backoff, triesMax: number): RetryPolicy {
+function growingRetry(backoff: ConflictBackoff, triesMax: number): RetryPolicy {
   let triedAfterMs = 0;
   return {
     nextDelayMs({ retryCount, elapsedMs }) {

@@ -1,8 +1,8 @@
 /** Decides when a writer that reads, changes and writes asks for a turn (`writers-line.ts`). */
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { Backoff } from '../waiting/conflict-backoff.ts';
+import { ConflictBackoff } from '../waiting/conflict-backoff.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
-import { type Place, retakeTurn, standBack, TURN_MS, type Turn, waitForTurn } from './writers-line.ts';
+import { retakeTurn, standBack, TURN_MS, type Turn, type WriterPlace, waitForTurn } from './writers-line.ts';
 
 /** Racing is cheaper than a turn, so a writer tries that first. */
 const LOSSES_BEFORE_TURN = 3;
@@ -104,7 +104,7 @@ export async function untilWon<T>(
   signal: AbortSignal,
   attempt: (hasTurn: boolean, contest: Contest) => Promise<{ readonly value: T } | undefined>,
 ): Promise<T> {
-  const [contest, backoff] = [new Contest(client, paths), new Backoff(client)];
+  const [contest, backoff] = [new Contest(client, paths), new ConflictBackoff(client)];
   for (;;) {
     signal.throwIfAborted();
     const triedAt = client.clock.now();
@@ -130,7 +130,7 @@ interface Loss {
   /** How many comparisons have lost in a row. */
   readonly count: number;
   /** Present if it has waited for a turn. */
-  readonly place?: Place | undefined;
+  readonly place?: WriterPlace | undefined;
   /** Whether a read has taken that place since. A program that only polls must hold nobody up. */
   hasRead: boolean;
 }

@@ -25,14 +25,14 @@ import { takeTurn } from '../waiting/take-turn.ts';
 import { isEphemeral, type LineNames, lineOf, MARK, turnMsOf } from './line-names.ts';
 
 /** The paths of a turn's znodes, and how long it may last. */
-export interface Place {
+export interface WriterPlace {
   readonly gate: string;
   readonly ticket: string;
   readonly turnMs: number;
 }
 
 export interface Turn {
-  readonly place: Place;
+  readonly place: WriterPlace;
   /** Deletes gate and ticket in the background. May be called again. */
   end(): void;
 }
@@ -89,7 +89,7 @@ export async function waitForTurn(
  */
 export async function retakeTurn(
   client: CuratorFramework,
-  place: Place,
+  place: WriterPlace,
   signal: AbortSignal,
 ): Promise<Turn | undefined> {
   if (!canWrite(client)) return undefined;
@@ -102,7 +102,7 @@ export async function retakeTurn(
   return (await unlessFailed(closing, signal)) && beginTurn(client, place, signal);
 }
 
-function beginTurn(client: CuratorFramework, place: Place, signal: AbortSignal | undefined): Turn {
+function beginTurn(client: CuratorFramework, place: WriterPlace, signal: AbortSignal | undefined): Turn {
   const over = new AbortController();
   const end = (): void => {
     if (over.signal.aborted) return;
@@ -117,7 +117,7 @@ function beginTurn(client: CuratorFramework, place: Place, signal: AbortSignal |
 }
 
 /** The gate comes first: the end of the ticket wakes the next writer, which closes it again. */
-function leave(client: CuratorFramework, { gate, ticket }: Place): void {
+function leave(client: CuratorFramework, { gate, ticket }: WriterPlace): void {
   discard(client, gate);
   discard(client, ticket);
 }

@@ -12,7 +12,7 @@ const BACKOFF_MS_MAX = 1_000;
 const WIDENING = 10;
 const NARROWING = 0.7;
 
-export class Backoff {
+export class ConflictBackoff {
   readonly #client: CuratorFramework;
   readonly #widening: number;
   #windowMs = 0;

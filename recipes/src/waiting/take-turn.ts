@@ -8,10 +8,10 @@ import { getOrCreate, internalsOf, onAbort } from 'zookeeper-client-ts/internal'
 import { LinkedSet } from './linked-set.ts';
 
 /** Each member begins the turn of a call that waits. */
-type Line = LinkedSet<() => void>;
+type WaitingCalls = LinkedSet<() => void>;
 
 /** By connection and server path. A znode has an entry while work is under way. All views of a client share the connection. */
-const linesOf = new WeakMap<object, Map<string, Line | undefined>>();
+const linesOf = new WeakMap<object, Map<string, WaitingCalls | undefined>>();
 
 /**
  * Starts `work` at once if no other work is under way.
@@ -25,7 +25,7 @@ export async function takeTurn<Result>(
 ): Promise<Result> {
   signal?.throwIfAborted();
   const { connection, namespace } = internalsOf(client).watchScope;
-  const lines = getOrCreate(linesOf, connection, () => new Map<string, Line | undefined>());
+  const lines = getOrCreate(linesOf, connection, () => new Map<string, WaitingCalls | undefined>());
   const serverPath = namespace.toServer(path);
   if (lines.has(serverPath)) {
     const line = lines.get(serverPath) ?? new LinkedSet();
@@ -44,7 +44,7 @@ export async function takeTurn<Result>(
   }
 }
 
-function waitIn(line: Line, signal: AbortSignal | undefined): Promise<void> {
+function waitIn(line: WaitingCalls, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve, reject) => {
     const begin = (): void => {
       stopListening?.();

@@ -22,7 +22,7 @@ export interface Supply<Message> {
    * takes can share their requests. Items are handed out in the order of these calls.
    * @param room how many items the consumer would take now
    */
-  takeNext(place: Place, room: number): Promise<Take<Message>> | Next<never>;
+  takeNext(place: PrefetchSlot, room: number): Promise<Take<Message>> | Next<never>;
   /** The consumer has no more room for now. */
   onFull?(): void;
   /** The consumer has stopped taking. In a drain it may go on later. */
@@ -37,7 +37,7 @@ export interface Supply<Message> {
 }
 
 /** An item's place among the `prefetch` of its consumer. */
-export interface Place {
+export interface PrefetchSlot {
   /**
    * Reports what has become of a delivered item, before it ends:
    * - `settling`: its acknowledgement is sent. That makes room, so the next take shares the round trip;

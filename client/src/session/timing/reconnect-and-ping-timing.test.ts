@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { Backoff } from './reconnect-and-ping-timing.ts';
+import { ReconnectBackoff } from './reconnect-and-ping-timing.ts';
 
-const next = (backoff: Backoff, { now = 0, sessionTimeoutMs = 30_000, random = 0, isRound = true } = {}) =>
+const next = (backoff: ReconnectBackoff, { now = 0, sessionTimeoutMs = 30_000, random = 0, isRound = true } = {}) =>
   backoff.nextPauseMs({ now, hasReachedServer: true, isRound, sessionTimeoutMs, random: () => random });
 
 describe('the full pause', () => {
   const pauseMs = (sessionTimeoutMs: number, random: number, isRound = true) =>
-    next(new Backoff(), { sessionTimeoutMs, random, isRound });
+    next(new ReconnectBackoff(), { sessionTimeoutMs, random, isRound });
 
   test('is a quarter of the session timeout at the most', () => {
     for (const sessionTimeoutMs of [200, 1000, 1500, 4000, 8000]) {
@@ -27,7 +27,7 @@ describe('the full pause', () => {
 
 describe('after the loss of a connection', () => {
   /** The pauses after connections that last so long each. */
-  const pausesAfter = (lifetimesMs: number[], backoff = new Backoff()) =>
+  const pausesAfter = (lifetimesMs: number[], backoff = new ReconnectBackoff()) =>
     lifetimesMs.map((now) => {
       backoff.onConnected(0);
       return next(backoff, { now });
@@ -37,13 +37,13 @@ describe('after the loss of a connection', () => {
     [0, [0, 34, 68, 137, 275, 550, 1100, 1100]],
     [0.9999, [0, 65, 131, 262, 524, 1049, 2099, 2099]],
   ])('there is no pause, and each failure then doubles it (random number %d)', (random, pausesMs) => {
-    const backoff = new Backoff();
+    const backoff = new ReconnectBackoff();
     backoff.onConnected(0);
     expect(pausesMs.map(() => next(backoff, { random }))).toEqual(pausesMs);
   });
 
   test('there is no pause, however long the outage before it was', () => {
-    const backoff = new Backoff();
+    const backoff = new ReconnectBackoff();
     for (let i = 0; i < 2000; i++) next(backoff);
     expect(next(backoff)).toBe(1100);
     expect(pausesAfter([5], backoff)).toEqual([0]);

@@ -40,7 +40,7 @@ const RECOVERY_MS = 1000;
  * A server may accept the session and hang up, again and again. So losses are counted, and too many of them count as
  * failed attempts. A session passes this object on to its successor, because such a server may also end each session.
  */
-export class Backoff {
+export class ReconnectBackoff {
   #step = STEPS_MAX;
   /** The losses that time with a connection has not made up for yet. */
   #losses = 0;

@@ -45,13 +45,13 @@ export interface JobInfo<T, Result = unknown, Data = Jsonified<T>> {
 }
 
 /** What the znodes of a worker say about the attempt that it runs. */
-export type Attempt = Pick<JobRecord, 'worker' | 'startedAt' | 'progress'>;
+export type AttemptInfo = Pick<JobRecord, 'worker' | 'startedAt' | 'progress'>;
 
 export function toInfo<T, Result, Data = Jsonified<T>>(
   serializer: Serializer<T>,
   record: JobRecord,
   state: JobState,
-  { worker, startedAt, progress }: Attempt = record,
+  { worker, startedAt, progress }: AttemptInfo = record,
 ): JobInfo<T, Result, Data> {
   const { id, priority, attempts, crashes } = record.ticket;
   const { end } = record;

@@ -10,7 +10,7 @@ import { type Claim, Locator } from '../store/locate.ts';
 import { decodeNote, type JobRecord } from '../store/record.ts';
 import { decodeSettings, type JobLimits, NO_LIMITS, type Settings } from '../store/settings.ts';
 import { readTicket } from '../store/ticket.ts';
-import { type Entry, inGroups, readRecord, toEntries } from './entries.ts';
+import { inGroups, type JobEntry, readRecord, toEntries } from './entries.ts';
 import { type JobInfo, type JobState, toInfo } from './job-info.ts';
 import { type Page, Pages } from './pages.ts';
 import { passedIn } from './passed-times.ts';
@@ -155,7 +155,7 @@ export class JobInspector<T, Result, Data> {
   }
 
   /** Jobs that have changed since the list are left out. */
-  async #read(survey: Survey, state: JobState, entries: readonly Entry[]): Promise<JobInfo<T, Result, Data>[]> {
+  async #read(survey: Survey, state: JobState, entries: readonly JobEntry[]): Promise<JobInfo<T, Result, Data>[]> {
     const reading = entries.map(async (entry) => {
       const record = await readRecord(survey.reader, survey.layout, entry);
       const isCurrent = record && (entry.claim !== undefined || record.ticket.name === entry.ticket.name);
@@ -165,7 +165,7 @@ export class JobInspector<T, Result, Data> {
     return (await Promise.all(reading)).filter((job) => job !== undefined);
   }
 
-  async #list(survey: Survey, state: JobState, { offset, limit }: Page): Promise<Entry[]> {
+  async #list(survey: Survey, state: JobState, { offset, limit }: Page): Promise<JobEntry[]> {
     if (state === 'running') return (await listRunning(survey)).slice(offset, offset + limit);
     const page = { offset, limit: Math.min(limit, keptCountOf(survey, state) - offset) };
     return toEntries(await this.#pages.read(survey.reader, sectionsOf(survey, state), page), state);

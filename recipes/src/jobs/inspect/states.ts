@@ -3,7 +3,7 @@ import type { Shelf } from '../store/layout.ts';
 import { filledFolders, sizeOf } from '../store/listing.ts';
 import { Locator } from '../store/locate.ts';
 import { isDue, readTicket } from '../store/ticket.ts';
-import { type Entry, inGroups, inSmallGroups, toEntries } from './entries.ts';
+import { inGroups, inSmallGroups, type JobEntry, toEntries } from './entries.ts';
 import type { JobState } from './job-info.ts';
 import { type Section, walk } from './pages.ts';
 import { type Passed, passedIn } from './passed-times.ts';
@@ -21,7 +21,7 @@ export const keptCountOf = ({ keep }: Survey, state: JobState): number =>
 export const dueIn = (survey: Survey): Promise<Passed> =>
   passedIn(survey, survey.hasWorkers ? [] : survey.folders.delayed, survey.now);
 
-export async function listRunning({ reader, layout }: Survey): Promise<Entry[]> {
+export async function listRunning({ reader, layout }: Survey): Promise<JobEntry[]> {
   const claims = [...(await new Locator(reader, layout).claims()).values()];
   return claims
     .sort((a, b) => (a.ticket.name < b.ticket.name ? -1 : 1))
@@ -32,7 +32,7 @@ export async function listRunning({ reader, layout }: Survey): Promise<Entry[]> 
  * Yields all jobs of the state, as many as may be read at once. A search is how people try a deletion, so it goes by a job's own
  * time, as that does.
  */
-export async function* walkState(survey: Survey, state: JobState): AsyncGenerator<Entry[]> {
+export async function* walkState(survey: Survey, state: JobState): AsyncGenerator<JobEntry[]> {
   if (state === 'running') return yield* inSmallGroups(await listRunning(survey));
   let left = keptCountOf(survey, state);
   for await (const names of walk(survey.reader, sectionsOf(survey, state, true))) {

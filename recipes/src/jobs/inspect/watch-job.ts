@@ -15,7 +15,7 @@ import { demandJob } from './demand-job.ts';
 import type { JobInfo } from './job-info.ts';
 import type { JobInspector } from './job-inspector.ts';
 
-export interface WatchScope<T, Result, Data> {
+export interface JobWatchScope<T, Result, Data> {
   readonly client: CuratorFramework;
   readonly path: string;
   readonly inspector: JobInspector<T, Result, Data>;
@@ -28,7 +28,7 @@ export interface WatchScope<T, Result, Data> {
 const DONE = { done: true, value: undefined } as const;
 
 export class JobWatch<T, Result, Data> implements AsyncIterator<JobInfo<T, Result, Data>, undefined> {
-  readonly #scope: WatchScope<T, Result, Data>;
+  readonly #scope: JobWatchScope<T, Result, Data>;
   readonly #id: string;
   readonly #loop: RecipeLoop;
   readonly #watches: OneShotWatches;
@@ -40,7 +40,7 @@ export class JobWatch<T, Result, Data> implements AsyncIterator<JobInfo<T, Resul
   /** Calls of `next` take turns. It never rejects. */
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(scope: WatchScope<T, Result, Data>, id: string) {
+  constructor(scope: JobWatchScope<T, Result, Data>, id: string) {
     this.#scope = scope;
     this.#id = id;
     this.#isClose = toCloseTest(scope.client);

@@ -9,7 +9,7 @@ import { counterAfter, sequenceSuffix, stepsBetween } from 'zookeeper-client-ts/
 import { isAtEnd, isLate } from '../../ownership/stopped-counter.ts';
 import type { Reader } from '../../requests/reader.ts';
 
-export interface Link {
+export interface KeyLink {
   readonly path: string;
   readonly number: number;
   /** The name of a blocked ticket. */
@@ -57,7 +57,7 @@ export class KeyLinks {
   }
 
   /** Yields the links in order, a few at a time. Jobs that have left leave gaps. It lists if a gap costs more than that. */
-  async *inOrder(): AsyncGenerator<Link[]> {
+  async *inOrder(): AsyncGenerator<KeyLink[]> {
     const { next, length } = this;
     const seen = new Set<number>();
     const span = stepsBetween(next, this.end);
@@ -73,7 +73,7 @@ export class KeyLinks {
   }
 
   /** @param hint what {@link end} was when the job was about to join */
-  async find(ticketName: string, hint: number): Promise<Link | undefined> {
+  async find(ticketName: string, hint: number): Promise<KeyLink | undefined> {
     // A hint beyond the end is that of an earlier line of this key, which has ended just before the job joined.
     const first = stepsBetween(hint, this.end) % HALF_RANGE < HALF_RANGE / 2 ? hint : this.next;
     const overtakers = Math.min(stepsBetween(first, this.end) % HALF_RANGE, OVERTAKERS_MAX);
@@ -88,7 +88,7 @@ export class KeyLinks {
   }
 
   /** The first read is usually the last. The more are needed, the more it makes at once. */
-  async *#readAll(numberAt: (at: number) => number | undefined): AsyncGenerator<Link[]> {
+  async *#readAll(numberAt: (at: number) => number | undefined): AsyncGenerator<KeyLink[]> {
     for (
       let at = 0, count = 1;
       numberAt(at) !== undefined;
@@ -101,7 +101,7 @@ export class KeyLinks {
   }
 }
 
-export async function readLink(reader: Reader, keyPath: string, number: number): Promise<Link | undefined> {
+export async function readLink(reader: Reader, keyPath: string, number: number): Promise<KeyLink | undefined> {
   const path = `${keyPath}/${sequenceSuffix(number)}`;
   const link = await reader.data(path);
   return link && { path, number, ticketName: link.data.toString() };

@@ -12,7 +12,7 @@ export interface Claim {
 }
 
 /** Where a job's ticket is. */
-export interface Place {
+export interface TicketPlace {
   readonly shelf: Shelf;
   readonly path: string;
 }
@@ -22,7 +22,7 @@ export interface FoundJob {
   readonly version: number | undefined;
   /** Undefined if there is none, or if it is damaged. */
   readonly record: JobRecord | undefined;
-  readonly place: Place | undefined;
+  readonly place: TicketPlace | undefined;
   readonly claim: Claim | undefined;
 }
 
@@ -85,13 +85,13 @@ export class Locator {
     }
   }
 
-  async #placeOf(record: JobRecord): Promise<Place | undefined> {
+  async #placeOf(record: JobRecord): Promise<TicketPlace | undefined> {
     const places = this.#placesOf(record);
     const areThere = await Promise.all(places.map(({ path }) => this.#reader.has(path)));
     return places[areThere.indexOf(true)];
   }
 
-  #placesOf({ ticket, end }: JobRecord): Place[] {
+  #placesOf({ ticket, end }: JobRecord): TicketPlace[] {
     const layout = this.#layout;
     return end
       ? [{ shelf: end.state, path: layout.endedTicketOf(ticket, end) }]

@@ -20,13 +20,13 @@ import type { JobRecord } from './record.ts';
 import { type Ticket, toTicket } from './ticket.ts';
 
 /** What a program sets. */
-export interface Plan extends Timing {
+export interface SchedulePlan extends Timing {
   readonly priority?: number | undefined;
   readonly options?: OwnPolicy | undefined;
   readonly data: Uint8Array;
 }
 
-export interface Stored extends Plan {
+export interface Stored extends SchedulePlan {
   /** The id of its unfinished job. Undefined only inside a transaction, which then adds one. */
   readonly job: string | undefined;
   /** That job's time. The next one is later. */

@@ -4,7 +4,8 @@ import type { Jsonified } from '../../json/jsonified.ts';
 import type { HeldJob, Job } from './job.ts';
 
 /** What stands behind the handle. */
-export interface Attempt<Result> extends Pick<Job<unknown>, 'signal' | 'followUp' | 'write' | 'progress' | 'snooze'> {
+export interface AttemptActions<Result>
+  extends Pick<Job<unknown>, 'signal' | 'followUp' | 'write' | 'progress' | 'snooze'> {
   /** Data that it refuses without asking the server makes it throw, so no later update builds on that. */
   update(data: unknown): Promise<void>;
   complete(result: Result): Promise<void>;
@@ -22,7 +23,7 @@ export class JobHandle<T, Result> implements HeldJob<T, Result> {
   readonly trace: Job<T>['trace'];
   readonly schedule: Job<T>['schedule'];
   declare readonly signal: AbortSignal;
-  readonly #of: Attempt<Result>;
+  readonly #of: AttemptActions<Result>;
   /** While updates are under way: the stored data, and then theirs, in the order of the calls. `data` is the last. */
   #versions: { readonly data: Jsonified<T> }[] | undefined;
 
@@ -35,7 +36,7 @@ export class JobHandle<T, Result> implements HeldJob<T, Result> {
   };
 
   constructor(
-    of: Attempt<Result>,
+    of: AttemptActions<Result>,
     fields: Pick<Job<T, T>, 'id' | 'data' | 'key' | 'attempt' | 'token' | 'trace' | 'schedule'>,
   ) {
     this.#of = of;

@@ -3,7 +3,7 @@ import type { CuratorFramework, SessionScope } from 'zookeeper-client-ts';
 import type { Supply } from '../../work/supply.ts';
 import type { ItemName, QueueOrder } from '../item/item-names.ts';
 import type { QueueMessage } from '../item/message.ts';
-import { type ClaimOptions, Claims } from '../view/claims.ts';
+import { type ClaimOptions, Reservations } from '../view/claims.ts';
 import { QueueView, type ViewUser } from '../view/view.ts';
 import { AtLeastOnce } from './at-least-once.ts';
 import { AtMostOnce } from './at-most-once.ts';
@@ -54,7 +54,7 @@ export class ItemSource<T> {
       restorePath(client, path, { keepPaths, signal, onRefused: queue.report }),
       lockPath && restorePath(client, lockPath, { keepPaths, signal }),
     ]);
-    const claims = new Claims(view, client.clock, {
+    const claims = new Reservations(view, client.clock, {
       itemsBeforeRefresh,
       msBeforeRefresh,
       prefetch,

@@ -3,13 +3,13 @@ import type { Clock } from 'zookeeper-client-ts';
 import type { LimitedCalls } from '../../call/limited-call.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import type { Leavable } from '../../work/left-items.ts';
-import type { Place, Taken } from '../../work/supply.ts';
+import type { PrefetchSlot, Taken } from '../../work/supply.ts';
 import { type QueueMessage, type Settlement, ZnodeInHand } from '../item/message.ts';
-import { type Claim, type Claims, REMOVED } from '../view/claims.ts';
+import { REMOVED, type Reservation, type Reservations } from '../view/claims.ts';
 import type { HeldLock, WonItem } from './delivery.ts';
 
 export interface TakenScope {
-  readonly claims: Claims;
+  readonly claims: Reservations;
   readonly clock: Clock;
   readonly calls: LimitedCalls;
   readonly hasErrorPath: boolean;
@@ -32,7 +32,7 @@ export class LockedItem<T> implements Taken<QueueMessage<T>>, Leavable {
 
   constructor(
     scope: TakenScope,
-    { claim, place, lock }: { claim: Claim; place: Place; lock: HeldLock },
+    { claim, place, lock }: { claim: Reservation; place: PrefetchSlot; lock: HeldLock },
     won: WonItem<T>,
   ) {
     const { claims, calls, hasErrorPath } = scope;
@@ -92,7 +92,7 @@ export class DeletedItem<T> implements Taken<QueueMessage<T>> {
   readonly #end: () => void;
   #handedOutAt = 0;
 
-  constructor(scope: TakenScope, claim: Claim, won: WonItem<T>) {
+  constructor(scope: TakenScope, claim: Reservation, won: WonItem<T>) {
     const { claims, calls, hasErrorPath } = scope;
     const settle = (settlement: Settlement): Promise<void> => {
       claims.onWorked(this.#handedOutAt);

@@ -12,7 +12,7 @@ import { type CuratorFramework, joinPath, type Stat, ZooKeeperError } from 'zook
 import { atExactVersion, internalsOf, shareClasses } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { Contest, GateClosed } from '../../value/contest.ts';
-import { Backoff } from '../../waiting/conflict-backoff.ts';
+import { ConflictBackoff } from '../../waiting/conflict-backoff.ts';
 import { pause } from '../../waiting/pause.ts';
 import type { SameZnode } from '../../work/exactly-once.ts';
 import { createQueuePath } from '../../work/queue-paths.ts';
@@ -50,7 +50,7 @@ export class UniqueIds {
   readonly #keepPaths: boolean | undefined;
   readonly #versionPath: string;
   readonly #user: ViewUser = { needsEveryChange: true };
-  readonly #backoff: Backoff;
+  readonly #backoff: ConflictBackoff;
   #contest: Contest;
   #view: QueueView | undefined;
   /** Present during an attempt. */
@@ -64,7 +64,7 @@ export class UniqueIds {
     this.#path = path;
     this.#keepPaths = keepPaths;
     this.#versionPath = idsPathOf(path);
-    this.#backoff = new Backoff(client);
+    this.#backoff = new ConflictBackoff(client);
     this.#contest = new Contest(client, [this.#versionPath], PATIENT);
   }
 

@@ -6,7 +6,7 @@
  * - An outdated view is listed again when its items are used up. Where new items may come first, it is also listed
  *   after `itemsBeforeRefresh` items or `msBeforeRefresh`.
  * - Items that return from a pause take turns with the others, so neither starve.
- * - A locked item is skipped, and tried again when the lock is gone. No claim outlives {@link Claims.close}.
+ * - A locked item is skipped, and tried again when the lock is gone. No claim outlives {@link Reservations.close}.
  */
 
 import type { Clock } from 'zookeeper-client-ts';
@@ -15,7 +15,7 @@ import type { ItemName } from '../item/item-names.ts';
 import type { QueueView } from './view.ts';
 
 /** An item that no other consumer of this client tries. */
-export interface Claim {
+export interface Reservation {
   readonly item: ItemName;
   /** By the monotonic clock. */
   readonly startedAt: number;
@@ -56,12 +56,12 @@ export interface ClaimOptions {
 /** Timers follow the monotonic clock. So a wait for a due time looks this often whether the wall clock has stepped. */
 const WALL_CLOCK_CHECK_MS = 1_000;
 
-export class Claims {
+export class Reservations {
   readonly #view: QueueView;
   readonly #clock: Clock;
   readonly #options: ClaimOptions;
   /** By name. A queue whose path was deleted uses the same names again. */
-  readonly #open = new Map<string, Claim>();
+  readonly #open = new Map<string, Reservation>();
   /** Open claims that the server has not decided yet. */
   #undecided = 0;
   #claimedSinceList = 0;
@@ -91,7 +91,7 @@ export class Claims {
    * Claims the next item, or returns how to wait unless the view changes.
    * @param options.isUrgent whether to skip the pause that lets other clients have their turn
    */
-  claimNext({ isUrgent = false } = {}): Claim | Next<never> {
+  claimNext({ isUrgent = false } = {}): Reservation | Next<never> {
     const view = this.#view;
     // The acknowledgement that has made room would outdate a new list.
     if (this.#isFull && this.#isRefreshDue()) return SLEEP;
@@ -133,7 +133,7 @@ export class Claims {
   }
 
   /** The server has given us the item. */
-  onWon(claim: Claim, { isRetry = false } = {}): void {
+  onWon(claim: Reservation, { isRetry = false } = {}): void {
     this.#view.items.onWon(claim.item, { isRetry });
     claim.isWon = true;
     this.#undecided--;
@@ -146,7 +146,7 @@ export class Claims {
     this.#view.turns.onWorked(this.#clock.now() - startedAt, { takesBatches });
   }
 
-  release(claim: Claim, end: ClaimEnd): void {
+  release(claim: Reservation, end: ClaimEnd): void {
     const { item } = claim;
     const view = this.#view;
     if (end.kind === 'unusable') this.#options.unusable?.add(item);
