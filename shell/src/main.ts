@@ -16,10 +16,10 @@ import { CommandError, ExitCode, toFailure } from './commands/command-error.ts';
 import { type Invocation, type OutputForm, parseInvocation } from './invocation.ts';
 import { allowFolderFor } from './missing-folder.ts';
 import { jsonPrinter, type Printer, rawPrinter, textPrinter } from './printer.ts';
+import { type ProcessTerminal, processTerminal } from './process-terminal.ts';
 import { Shell } from './shell.ts';
 import { HistoryFile, historyPath } from './terminal/history-file.ts';
 import { Interruption } from './terminal/interruption.ts';
-import { type ProcessTerminal, processTerminal } from './terminal/process-terminal.ts';
 import { readCommands, runLines } from './typing.ts';
 
 /** Runs the command, and resolves to the exit code. */

@@ -213,7 +213,7 @@ describe('a shell', () => {
   });
 
   it('has the version of its package', async () => {
-    const { version } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'));
+    const { version } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
     const test = await new ShellUnderTest().connected();
     expect((await test.type('version')).out).toEqual([`ZooKeeper CLI version: curator-ts ${version}`]);
   });

@@ -1,4 +1,4 @@
-/** The one figure of the machine that `limits.ts` needs. */
+/** The one figure of the machine that `memory-limits.ts` needs. */
 
 const MIB = 1024 * 1024;
 

@@ -39,7 +39,7 @@ export interface SessionKey {
   readonly password: Uint8Array;
 }
 
-/** The two ways to close a session when its process exits. See `exit/goodbye.ts`. */
+/** The two ways to close a session when its process exits. See `shutdown/goodbye.ts`. */
 export interface Leaver {
   /** Absent without a connection to a server that can close the session. */
   readonly connection: Connection | undefined;

@@ -124,7 +124,7 @@ describe('the lines of recipes', () => {
     const { client } = await started(toLogger(stream));
     const unwanted = vi.fn(entry);
     internalsOf(client).log('debug', unwanted);
-    client.usingNamespace('shop').log('info', entry);
+    internalsOf(client.usingNamespace('shop')).log('info', entry);
     await expect.poll(() => records.at(-1)).toMatchObject({ ...fields, ...expected });
     expect(unwanted).not.toHaveBeenCalled();
   });

@@ -5,8 +5,8 @@ import { onAbort } from 'zookeeper-client-ts/internal';
 import { toObservable } from '../call/to-observable.ts';
 import type { Jsonified } from '../json/jsonified.ts';
 import type { JobInfo } from './inspect/job-info.ts';
-import type { JobQueue } from './job-queue.ts';
 import { storesOfQueues } from './store/job-store.ts';
+import type { JobQueue } from './typed-queue.ts';
 
 export type JobEvent<T, Result = unknown, Data = Jsonified<T>> =
   | { readonly type: 'done'; readonly job: JobInfo<T, Result, Data>; readonly result: Jsonified<Result> }

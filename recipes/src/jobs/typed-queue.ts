@@ -2,7 +2,7 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import type { Jsonified } from '../json/jsonified.ts';
 import type { Serializer } from '../serializer/serializer.ts';
-import { JobQueue as Queue } from './job-queue.ts';
+import { JobQueueClass } from './job-queue.ts';
 import type { JobQueueOptions } from './options.ts';
 
 /**
@@ -25,7 +25,7 @@ import type { JobQueueOptions } from './options.ts';
  *     const job = await mails.add(mail, { id: 'welcome-17', delayMs: 60_000 });
  *     console.log(await job.result());
  */
-export interface JobQueue<T = unknown, Result = unknown, Data = Jsonified<T>> extends Queue<T, Result, Data> {}
+export interface JobQueue<T = unknown, Result = unknown, Data = Jsonified<T>> extends JobQueueClass<T, Result, Data> {}
 
 /** Makes a job queue. With a `serializer`, handlers get a `T`. Without one, they get what JSON leaves of it. */
 export const JobQueue: {
@@ -40,4 +40,4 @@ export const JobQueue: {
     options?: JobQueueOptions<T>,
   ): JobQueue<T, Result, Data>;
   readonly prototype: JobQueue;
-} = Queue;
+} = JobQueueClass;

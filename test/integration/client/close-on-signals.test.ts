@@ -73,7 +73,7 @@ describe('closeOnSignals', () => {
   });`;
   const own = (method: string) =>
     `process.${method}('SIGTERM', () => { console.log('heard'); setTimeout(() => process.exit(7), 700); });`;
-  const copy = new URL('framework/close-on-signals.js?copy', library);
+  const copy = new URL('shutdown/close-on-signals.js?copy', library);
 
   describe.each(['before', 'after'])('with a listener that is added %s it', (order) => {
     it.each([

@@ -1,4 +1,3 @@
-/** The adapters for prom-client and OpenTelemetry, with the real libraries. */
 import { channel } from 'node:diagnostics_channel';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

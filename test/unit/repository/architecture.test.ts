@@ -181,7 +181,7 @@ const layers: Record<PackageName, readonly string[]> = {
     'invocation',
     'client-configuration printer',
     'line-editor permission-hint read-client-configuration',
-    'shell',
+    'process-terminal shell',
     'typing',
     'main',
     'index tools',
@@ -383,6 +383,19 @@ describe('the sources', () => {
   it('have at most 20 entries at the top of the client, beside its entry points', () => {
     const isEntryPoint = (name: string) => entryPoints.some(({ source }) => source === `client/src/${name}`);
     expect(readdirSync(join(root, 'client/src')).filter((name) => !isEntryPoint(name)).length).toBeLessThanOrEqual(20);
+  });
+
+  it('give each exported type of the client and the recipes a name of its own', () => {
+    const types = sources
+      .filter((source) => source.package === 'client' || source.package === 'recipes')
+      .flatMap(({ path, code }) =>
+        [...code.matchAll(/^export (?:abstract )?(?:class|interface|type) (\w+)/gm)].map(([, name]) => ({
+          name,
+          path,
+        })),
+      );
+    expect(types.length).toBeGreaterThan(500);
+    expect([...Map.groupBy(types, ({ name }) => name).values()].filter((same) => same.length > 1)).toEqual([]);
   });
 
   it.each(Object.entries(pure))('keep %s apart from the rest of the server', (_name, areas) => {

@@ -1,5 +1,5 @@
 /** The streams of this process, and the terminal that they may belong to. */
-import type { Terminal } from '../line-editor.ts';
+import type { Terminal } from './line-editor.ts';
 
 export interface ProcessTerminal extends Terminal {
   /** Whether both input and output are a terminal. */
