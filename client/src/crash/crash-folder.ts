@@ -16,9 +16,11 @@
 import { createRequire } from 'node:module';
 import { createServer, type Socket } from 'node:net';
 import timers from 'node:timers';
+import { KeeperState } from 'zookeeper-protocol-ts';
 import { FolderError } from '../errors/errors.ts';
 import { messageOf } from '../errors/failure.ts';
 import type { SessionKey } from '../session/session-options.ts';
+import type { SessionSign } from '../session/session-sign.ts';
 import { systemClock } from '../transport/tcp-transport.ts';
 import type { CrashOption } from './crash-option.ts';
 import { Signs, TRY_MS } from './signs.ts';
@@ -53,8 +55,7 @@ export interface CrashFolderOptions extends CrashOption {
   warn(line: string): void;
 }
 
-export class CrashFolder {
-  /** Pending while the program may still meet the znodes of a dead process. Never rejects. */
+export class CrashFolder implements SessionSign {
   firstLook: Promise<void> | undefined;
   readonly #options: CrashFolderOptions;
   readonly #startedAt = systemClock.now();
@@ -81,8 +82,8 @@ export class CrashFolder {
     this.#listener.on('error', () => undefined).unref();
   }
 
-  /** Call it for each connection to a server with a quorum. */
-  onConnected(session: SessionKey): void {
+  onState(state: KeeperState, _server: string | undefined, session: SessionKey): void {
+    if (state !== KeeperState.SyncConnected) return;
     // A try on the former server may fail later than the next look.
     for (const closing of this.#closings.values()) void closing.then(() => this.#lookSoon());
     if (this.#looks !== undefined) return this.#lookSoon();
@@ -104,10 +105,6 @@ export class CrashFolder {
     });
   }
 
-  /**
-   * Removes the sign for good, because the session's work may go on without this process.
-   * @throws FolderError if the sign stays
-   */
   outlastProcess(): void {
     const code = this.#signs?.hide();
     if (code !== undefined)
@@ -206,10 +203,10 @@ export class CrashFolder {
   /** Also waits for another process that is closing it: the session may be that of this one's predecessor. */
   async #close(signs: Signs, name: string, dead: SessionKey): Promise<void> {
     for (let ms = 0; ms < CLOSING_MS_MAX && this.#options.canClose(); ms += PAUSE_MS) {
-      const claim = signs.claim(name);
+      const outcome = signs.tryLock(name);
       // After a failure, the next try is left to a process on another server, or to a later look.
-      if (claim === 'won' && (await this.#options.close(dead))) signs.remove(name);
-      if (claim !== 'busy') return;
+      if (outcome === 'won' && (await this.#options.close(dead))) signs.remove(name);
+      if (outcome !== 'busy') return;
       await pause();
     }
   }

@@ -42,7 +42,7 @@ const LOCAL_TYPES = [0xef53, 0x5846_5342, 0x9123_683e, 0x0102_1994, 0x794c_7630,
 const O_PATH = 0o10_000_000;
 const SIGN = /^[\da-f]{16}-([\da-f]{16})-([\da-f]{32})$/;
 /** Each try to close a session makes one more link to its sign. That also sets the sign's `ctime`. */
-const CLAIMS = ['.claim', '.last'];
+const LOCK_SUFFIXES = ['.claim', '.last'];
 
 const hash = (...parts: unknown[]): Buffer => createHash('sha256').update(parts.join()).digest();
 /** It is also short enough for a socket. */
@@ -139,9 +139,9 @@ export class Signs {
    * Of all processes that ask, one wins each try. The sign stays until that one is done, so the others can wait for it.
    * Nobody wins if the owner has removed its sign.
    */
-  claim(name: string): 'won' | 'busy' | 'gone' {
+  tryLock(name: string): 'won' | 'busy' | 'gone' {
     const sign = this.#path(name);
-    for (const suffix of CLAIMS) {
+    for (const suffix of LOCK_SUFFIXES) {
       const code = failureOf(() => fs.linkSync(sign, sign + suffix));
       if (code !== 'EEXIST') return code === undefined ? 'won' : 'gone';
       let ageMs = 0;
@@ -155,7 +155,7 @@ export class Signs {
 
   /** The sign goes first, so that no further try begins. */
   remove(name: string): void {
-    for (const suffix of ['', ...CLAIMS]) this.#unlink(name + suffix);
+    for (const suffix of ['', ...LOCK_SUFFIXES]) this.#unlink(name + suffix);
   }
 
   #unlink(name: string): string | undefined {

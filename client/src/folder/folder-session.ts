@@ -8,11 +8,22 @@
  * the session then ends by its timeout.
  */
 import { createServer, type Server, type Socket } from 'node:net';
-import type { SessionId } from 'zookeeper-protocol-ts';
+import { KeeperState, type SessionId } from 'zookeeper-protocol-ts';
 import { RunFolder, type RunName, toFolderPath, toSessionName } from 'zookeeper-protocol-ts/folder/internal';
 import { FolderError, hasCode } from '../errors/errors.ts';
+import { namesFolder } from '../session/connect-string.ts';
+import type { SessionKey } from '../session/session-options.ts';
+import type { SessionSign } from '../session/session-sign.ts';
 
-interface Sign {
+interface FolderSessionOptions {
+  /** Whether the folders that the session reaches are this machine's. */
+  readonly isLocal: boolean;
+  report(error: FolderError): void;
+  /** Ends the session for this process. */
+  abandon(): void;
+}
+
+interface ShownSign {
   readonly run: RunFolder;
   readonly name: RunName;
   readonly listener: Server;
@@ -20,21 +31,26 @@ interface Sign {
   readonly peers: Set<Socket>;
 }
 
-export class FolderSession {
+export class FolderSession implements SessionSign {
   /** The folder of the latest connection. */
   #visited: { readonly folder: string; readonly id: string | undefined } | undefined;
-  #sign: Sign | undefined;
+  #sign: ShownSign | undefined;
   #showsSign = true;
   /** The failure that was reported in this outage. */
   #reported: string | undefined;
-  readonly #report: (error: FolderError) => void;
+  readonly #options: FolderSessionOptions;
 
-  constructor(report: (error: FolderError) => void) {
-    this.#report = report;
+  constructor(options: FolderSessionOptions) {
+    this.#options = options;
+  }
+
+  onState(state: KeeperState, server: string | undefined, session: SessionKey): void {
+    if (server !== undefined && namesFolder(server) && this.#options.isLocal) this.#onConnected(server, session.id);
+    else if (state !== KeeperState.Closed && this.#isGone()) this.#options.abandon();
   }
 
   /** @param server the folder's string */
-  onConnected(server: string, sessionId: SessionId): void {
+  #onConnected(server: string, sessionId: SessionId): void {
     const folder = toFolderPath(server);
     this.#visited = { folder, id: idOf(folder) };
     this.#reported = undefined;
@@ -58,19 +74,19 @@ export class FolderSession {
       .catch(() => this.#sign === sign && this.#closeSign());
   }
 
-  /** An attempt to connect has failed. A folder that can't be used is reported once for each reason. */
-  onFailure(error: Error): void {
+  /** A folder that can't be used is reported once for each reason. */
+  onConnectionFailure(error: Error): void {
     if (!hasCode<FolderError>(error, 'FOLDER_UNUSABLE') || error.message === this.#reported) return;
     this.#reported = error.message;
-    this.#report(error);
+    this.#options.report(error);
   }
 
   /** Whether the folder of the latest connection is gone, and the session with it. It says so once, and reports it. */
-  isGone(): boolean {
+  #isGone(): boolean {
     const { folder, id } = this.#visited ?? {};
     if (folder === undefined || id === undefined || (idOf(folder) ?? id) === id) return false;
     this.#visited = undefined;
-    this.#report(
+    this.#options.report(
       new FolderError(
         `the folder ${folder} was deleted or replaced while it was in use. Its locks have ended. If its data is gone, ` +
           'fencing tokens start again. Stop all processes before you delete or move a folder',
@@ -79,7 +95,6 @@ export class FolderSession {
     return true;
   }
 
-  /** Removes the sign for good, because the session's work may go on without this process. */
   outlastProcess(): void {
     this.#showsSign = false;
     try {
@@ -91,7 +106,7 @@ export class FolderSession {
     this.#closeSign();
   }
 
-  /** The program knows that the session is over. If the server has not heard of that, it sees it now. */
+  /** If the server has not heard of the end, it sees it now. */
   onEnded(): void {
     this.#closeSign();
   }

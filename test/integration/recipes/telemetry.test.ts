@@ -93,11 +93,12 @@ function withSpans(options = {}) {
 
 it('a lock builds log lines, messages and spans only while they are on', async () => {
   const { client, mutex } = await started();
-  const { log } = client;
+  const internals = internalsOf(client);
+  const { log } = internals;
   const channels = ['zookeeper:ownership', 'zookeeper:acquire:start', 'tracing:zookeeper:request:asyncEnd'];
   const count = async () => {
     let lines = 0;
-    client.log = (level, toEntry) => log.call(client, level, () => ({ ...toEntry(), number: ++lines }));
+    internals.log = (level, toEntry) => log.call(internals, level, () => ({ ...toEntry(), number: ++lines }));
     const published = channels.map((name) => vi.spyOn(channel(name), 'publish'));
     await mutex.using(() => undefined);
     const counts = [lines, ...published.map(({ mock }) => mock.calls.length)];
