@@ -45,7 +45,7 @@ function listMounts(): string {
   try {
     return execFileSync('/sbin/mount', { encoding: 'utf8', timeout: 2000, stdio: ['ignore', 'pipe', 'ignore'] });
   } catch {
-    // A sandbox may refuse. The turn is a lock of the file system there, which still keeps a second host out.
+    // A sandbox may refuse. The host lock is a lock of the file system there, which still keeps a second host out.
     return '';
   }
 }

@@ -7,7 +7,7 @@
  * | `server`     | the address of the host's server                                                                |
  * | `session-ID` | an address on which the session's thread listens: its **sign**                                  |
  * | `absent-ID`  | the machine's monotonic time, in ms, since which no host has had a connection of that session   |
- * | `turn`       | held by the process that starts a host                                                          |
+ * | `turn`       | the host lock, held by the process that starts a host                                           |
  * | `host`       | names that process, for messages                                                                |
  * | `id`         | random text, which tells this data from later data at the same path                             |
  * | `inode`      | the number of this folder's inode, which tells it from a copy                                   |

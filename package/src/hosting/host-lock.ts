@@ -11,7 +11,7 @@ import { createServer } from 'node:net';
 import { type RunFolder, withShortPath } from 'zookeeper-protocol-ts/folder/internal';
 import { codeOf } from 'zookeeper-protocol-ts/internal';
 
-export interface Turn {
+export interface HostLock {
   onServing(): void;
   /** Call it once. */
   release(): void;
@@ -21,12 +21,12 @@ export interface Turn {
 const EXCLUSIVE_FLAGS: Partial<Record<NodeJS.Platform, number>> = { win32: 0x1000_0000, darwin: 0x20 | 0x4 };
 
 /** @returns undefined if another process has it. @throws Error with a system code */
-export async function takeTurn(run: RunFolder): Promise<Turn | undefined> {
+export async function takeHostLock(run: RunFolder): Promise<HostLock | undefined> {
   const flags = EXCLUSIVE_FLAGS[process.platform];
   return flags === undefined ? takeSocket(run) : takeFile(run, flags);
 }
 
-function takeFile(run: RunFolder, flags: number): Turn | undefined {
+function takeFile(run: RunFolder, flags: number): HostLock | undefined {
   try {
     const descriptor = openSync(run.pathOf('turn'), constants.O_RDWR | constants.O_CREAT | flags, 0o600);
     return { onServing: () => undefined, release: () => closeSync(descriptor) };
@@ -36,7 +36,7 @@ function takeFile(run: RunFolder, flags: number): Turn | undefined {
   }
 }
 
-async function takeSocket(run: RunFolder): Promise<Turn | undefined> {
+async function takeSocket(run: RunFolder): Promise<HostLock | undefined> {
   // A connection could not be accepted: the socket is held all the same.
   const listener = createServer((peer) => peer.destroy()).on('error', () => undefined);
   try {
@@ -48,7 +48,7 @@ async function takeSocket(run: RunFolder): Promise<Turn | undefined> {
     return undefined;
   }
   listener.unref();
-  // Node removes the socket. One with a long path stays, like that of a killed process, until somebody wants the turn.
+  // Node removes the socket. One with a long path stays, like that of a killed process, until somebody wants the host lock.
   const release = (): void => void listener.close();
   return { onServing: release, release };
 }
