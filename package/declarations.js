@@ -1,19 +1,24 @@
 /** Gives `curator-ts` its types. Paths in this file lack the ending `.d.ts`. */
 import { dirname, join, relative } from 'node:path/posix';
+import { compile } from './compile.js';
 import { read, write } from './files.js';
 import { entryPointsOf, PARTS } from './manifests.js';
 
 const BY_NAME = new Map(
-  PARTS.flatMap((folder) => entryPointsOf(folder).map(({ name, stem }) => [name, `${folder}/dist/${stem}`])),
+  PARTS.flatMap((folder) => entryPointsOf(folder).map(({ name, stem }) => [name, `${folder}/src/${stem}`])),
 );
 
-/** Copies the declarations that these entry points reach. Imports between the packages become relative. */
+/**
+ * Copies the declarations that these entry points reach. Imports between the packages become relative. The compiler writes
+ * them a second time for this, without the `@internal` members, which our packages need of each other.
+ */
 export function copyDeclarations(stems) {
-  const files = new Set(stems.map((stem) => `package/dist/${stem}`));
+  compile('package/tsconfig.types.json');
+  const files = new Set(stems.map((stem) => `package/src/${stem}`));
   for (const file of files) {
     const toImported = (target) =>
       target.startsWith('.') ? join(dirname(file), target.replace(/\.ts$/, '')) : BY_NAME.get(target);
-    const text = read(`${file}.d.ts`)
+    const text = read(`package/dist/types/${file}.d.ts`)
       .replace(/^import '.*;\n?/gm, '')
       .replace(/\b(from |import\()(['"])([^'"]+)\2/g, (match, before, quote, target) => {
         const imported = toImported(target);
@@ -29,5 +34,5 @@ export function copyDeclarations(stems) {
   write('dist/needs-typescript-5.0-or-later.d.ts', '');
 }
 
-/** `client/dist/rx` becomes `dist/commonjs/client/rx`, and `package/dist/rx` becomes `dist/commonjs/rx`. */
-const toPublished = (path) => join('dist/commonjs', path.replace('/dist/', '/').replace(/^package\//, ''));
+/** `client/src/rx` becomes `dist/commonjs/client/rx`, and `package/src/rx` becomes `dist/commonjs/rx`. */
+const toPublished = (path) => join('dist/commonjs', path.replace('/src/', '/').replace(/^package\//, ''));

@@ -9,7 +9,7 @@
  * Requests are timed by {@link Lease.now}, which counts the machine's sleep. The ends are times of the monotonic clock.
  */
 import type { ConnectionStateErrorPolicy } from './connection-state.ts';
-import type { ServerFeatures } from './features/server-features.ts';
+import type { Product } from './features/server-features.ts';
 import { LeaseClock } from './lease-clock.ts';
 import type { LeasePromise } from './lease-promise.ts';
 import type { Clock } from './ports.ts';
@@ -27,7 +27,7 @@ interface LeaseOptions {
   readonly timeoutMs: number;
   readonly terms: LeaseTerms | undefined;
   readonly promise: Pick<LeasePromise, 'state'>;
-  readonly features: Pick<ServerFeatures, 'product'> | undefined;
+  readonly features: { readonly product: Product | undefined } | undefined;
 }
 
 const NEVER = Number.NEGATIVE_INFINITY;

@@ -1,6 +1,6 @@
 /** Walks all types that `curator-ts` publishes: callbacks, events and signals. Reads what `npm run build` made. */
 // @module-tag long
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
@@ -177,6 +177,12 @@ it('no callback has to return nothing: only a plain void accepts any result', ()
   expect(
     unions.filter(({ types }) => types.some(({ kind }) => kind === ts.SyntaxKind.VoidKeyword)).map(placeOf),
   ).toEqual([]);
+});
+
+it('the published types have no internal member', () => {
+  const files = globSync(`${dist}**/*.d.ts`);
+  expect(files.length).toBeGreaterThan(100);
+  expect(files.filter((file) => readFileSync(file, 'utf8').includes('@internal'))).toEqual([]);
 });
 
 it('no method `on` accepts every event name', () => {
