@@ -64,6 +64,8 @@ export class Reservations {
   readonly #open = new Map<string, Reservation>();
   /** Open claims that the server has not decided yet. */
   #undecided = 0;
+  /** Whether any attempt has ended. Until then, nothing is known of competitors. */
+  #hasTried = false;
   #claimedSinceList = 0;
   /** By the monotonic clock. */
   #listedAt = 0;
@@ -111,6 +113,8 @@ export class Reservations {
     const pauseMs = view.followsOthers ? view.turns.remainingMs() : 0;
     // After a collision attempts go one at a time: a whole batch would probably collide again.
     if (this.#undecided > 0 && view.isLive && view.turns.hasJustCollided) return SLEEP;
+    // So does the first attempt: consumers that start together would all want the same batch.
+    if (this.#undecided > 0 && !this.#hasTried && this.#options.takesBatches) return SLEEP;
     if (pauseMs > 0 && !isUrgent) return sleepFor(pauseMs);
     const claim = { item, startedAt: this.#clock.now(), isWon: false };
     view.items.claim(item, this);
@@ -136,6 +140,7 @@ export class Reservations {
   onWon(claim: Reservation, { isRetry = false } = {}): void {
     this.#view.items.onWon(claim.item, { isRetry });
     claim.isWon = true;
+    this.#hasTried = true;
     this.#undecided--;
     this.#view.turns.onSuccess(claim.startedAt);
   }
@@ -152,6 +157,7 @@ export class Reservations {
     if (end.kind === 'unusable') this.#options.unusable?.add(item);
     if (this.#open.get(item.name) !== claim) return;
     this.#open.delete(item.name);
+    this.#hasTried = true;
     if (!claim.isWon) this.#undecided--;
     const { takesBatches = false } = this.#options;
     if (!claim.isWon && (end.kind === 'deleted' || end.kind === 'locked'))
