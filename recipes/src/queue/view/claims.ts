@@ -62,8 +62,6 @@ export class Reservations {
   readonly #options: ClaimOptions;
   /** By name. A queue whose path was deleted uses the same names again. */
   readonly #open = new Map<string, Reservation>();
-  /** Open claims that the server has not decided yet. */
-  #undecided = 0;
   /** Whether any attempt has ended. Until then, nothing is known of competitors. */
   #hasTried = false;
   #claimedSinceList = 0;
@@ -111,15 +109,12 @@ export class Reservations {
     }
     // A pause helps only if the view learns meanwhile what others take.
     const pauseMs = view.followsOthers ? view.turns.remainingMs() : 0;
-    // After a collision attempts go one at a time: a whole batch would probably collide again.
-    if (this.#undecided > 0 && view.isLive && view.turns.hasJustCollided) return SLEEP;
-    // So does the first attempt: consumers that start together would all want the same batch.
-    if (this.#undecided > 0 && !this.#hasTried && this.#options.takesBatches) return SLEEP;
+    // The first attempt goes alone: consumers that start together would all want the same batch.
+    if (this.size > 0 && !this.#hasTried && this.#options.takesBatches) return SLEEP;
     if (pauseMs > 0 && !isUrgent) return sleepFor(pauseMs);
     const claim = { item, startedAt: this.#clock.now(), isWon: false };
     view.items.claim(item, this);
     this.#open.set(item.name, claim);
-    this.#undecided++;
     this.#claimedSinceList++;
     return claim;
   }
@@ -141,7 +136,6 @@ export class Reservations {
     this.#view.items.onWon(claim.item, { isRetry });
     claim.isWon = true;
     this.#hasTried = true;
-    this.#undecided--;
     this.#view.turns.onSuccess(claim.startedAt);
   }
 
@@ -158,7 +152,6 @@ export class Reservations {
     if (this.#open.get(item.name) !== claim) return;
     this.#open.delete(item.name);
     this.#hasTried = true;
-    if (!claim.isWon) this.#undecided--;
     const { takesBatches = false } = this.#options;
     if (!claim.isWon && (end.kind === 'deleted' || end.kind === 'locked'))
       view.onCollision(claim.startedAt, { takesBatches });

@@ -55,16 +55,6 @@ it.each([
   expect(items).toBe(expected);
 });
 
-it('batches resume after two new successes in a long backlog, and after any success in a short one', () => {
-  const waits = (turns: Turns) =>
-    [0, 1, 1].map((startedAt) => {
-      turns.onSuccess(startedAt);
-      return turns.hasJustCollided;
-    });
-  expect(waits(afterCollision({ backlog: 5_000 }))).toEqual([true, true, false]);
-  expect(waits(afterCollision({ backlog: 50 }))).toEqual([false, false, false]);
-});
-
 it('a collision during a stall is forgotten at the next success, so a worker with long jobs does not pause', () => {
   let now = 2_000;
   const turns = new Turns({ clock: { now: () => now } as Clock, [INTERNALS]: { random: () => 0.5 } }, () => 1_000);
