@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { bookkeeping, FATE, newFate, ONE_ATTEMPT } from '../client-internals.ts';
+import { bookkeeping } from '../client-internals.ts';
 import { CuratorFramework } from '../framework/framework.ts';
+import { FATE, newFate, ONE_ATTEMPT } from '../operations/call-fate.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';
 import { RetryNTimes } from './retry-policies.ts';
 

@@ -17,7 +17,7 @@
  * - A member that gives up entering deletes its znode, because the others would count it (CURATOR-318).
  * - A member keeps its name across sessions, so it never counts twice: it waits until the znode of its earlier session
  *   is gone. It also keeps the name across rounds, so `leave` identifies a znode by its czxid.
- * - A member's calls take turns, and the last one wins.
+ * - A member's calls run in order, and the last one wins.
  */
 
 import {
@@ -39,7 +39,7 @@ import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { doneUnlessSlow } from '../waiting/closing.ts';
 import { AGAIN, done, type Next, SLEEP } from '../waiting/recipe-loop.ts';
-import { takeTurn } from '../waiting/take-turn.ts';
+import { runInOrder } from '../waiting/run-in-order.ts';
 import { sharedChildrenOf } from './barrier-listing.ts';
 import { type BarrierLook, type BarrierWait, waitAtBarrier, watchUntilGone } from './barrier-wait.ts';
 
@@ -127,7 +127,7 @@ export class DistributedDoubleBarrier {
     checkAcquireOptions('enter', options);
     if (this.#move?.kind === 'entering') throw this.#misuse('enter', 'entering');
     const undo = (held: Ownership) => void held.release().catch(this.#report);
-    return this.#inTurn('entering', options, undo, (wait) => this.#enter(wait));
+    return this.#inOrder('entering', options, undo, (wait) => this.#enter(wait));
   }
 
   /**
@@ -142,7 +142,7 @@ export class DistributedDoubleBarrier {
     if (move?.kind === 'leaving' || (move === undefined && this.#inside === undefined)) {
       throw this.#misuse('leave', move?.kind ?? 'outside');
     }
-    await this.#inTurn(
+    await this.#inOrder(
       'leaving',
       options,
       () => undefined,
@@ -150,7 +150,7 @@ export class DistributedDoubleBarrier {
     );
   }
 
-  async #inTurn<T>(
+  async #inOrder<T>(
     kind: Move['kind'],
     { signal, timeoutMs }: AcquireOptions,
     undo: (result: T) => void,
@@ -163,7 +163,7 @@ export class DistributedDoubleBarrier {
         if (this.#move?.kind === 'entering') this.#move.giveUp.abort(this.#misuse('enter', 'leaving'));
         this.#move = move;
         const stopListening = onAbort(limit, () => move.giveUp.abort(limit.reason));
-        return takeTurn(this.#client, this.#memberPath, () => work(wait), wait.signal).finally(stopListening);
+        return runInOrder(this.#client, this.#memberPath, () => work(wait), wait.signal).finally(stopListening);
       });
     } finally {
       if (this.#move === move) this.#move = undefined;

@@ -46,7 +46,7 @@ class States<State extends object> {
 
 /** Chooses the instances in turn. */
 export class RoundRobinStrategy<T = unknown> implements ProviderStrategy<T> {
-  readonly #states = new States({ turn: 0 });
+  readonly #states = new States({ picks: 0 });
 
   getInstance(
     instances: readonly ServiceInstance<T>[],
@@ -54,9 +54,9 @@ export class RoundRobinStrategy<T = unknown> implements ProviderStrategy<T> {
     provider?: object,
   ): ServiceInstance<T> | undefined {
     const state = this.#states.of(instances, provider);
-    const instance = instances[state.turn % instances.length];
+    const instance = instances[state.picks % instances.length];
     // Wraps to 0, so it is never negative. (Curator's counter fails after an overflow.)
-    state.turn = (state.turn + 1) % Number.MAX_SAFE_INTEGER;
+    state.picks = (state.picks + 1) % Number.MAX_SAFE_INTEGER;
     return instance;
   }
 }

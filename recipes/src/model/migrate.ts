@@ -188,7 +188,7 @@ class Migration {
     let last = { refusal: '', count: 0 };
     const { stateChanges } = internalsOf(this.#client);
     try {
-      await untilWon(this.#client, [], signal, async (_hasTurn, contest) => {
+      await untilWon(this.#client, [], signal, async (_hasRightOfWay, contest) => {
         const running = callHolder({ client: this.#client, path: this.#path, held }, () => step.run({ signal }));
         // It may throw after its lock is lost, when nobody waits for it.
         running.catch((error: unknown) => publishCaught(error));
@@ -209,7 +209,7 @@ class Migration {
           if (last.count === SAME_REFUSALS_MAX) throw error;
           const { namespace } = internalsOf(this.#client).watchScope;
           const refused = ops.filter(({ kind, path }) => kind !== 'create' && namespace.toServer(path) === error.path);
-          // The children that a turn needs would prevent a deletion.
+          // The children that the right of way needs would prevent a deletion.
           if (error.code === 'BAD_VERSION' && refused.every(({ kind }) => kind !== 'delete'))
             for (const { path } of refused) contest.include(path);
           return undefined;

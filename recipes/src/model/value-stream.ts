@@ -31,7 +31,7 @@ export function valueStream<State, T>(states: AsyncIterable<State>, start: () =>
         }
         return END;
       }
-      // Overlapping calls take turns, or a skipped state would give the earlier call the later value.
+      // Overlapping calls run in order, or a skipped state would give the earlier call the later value.
       let last: Promise<unknown> | undefined;
       return {
         next() {

@@ -21,7 +21,7 @@ import {
   type NewChild,
 } from 'zookeeper-client-ts/internal';
 import { type BatchLimits, toBatches } from '../requests/batches.ts';
-import { mayReadTogether, tryReadTogether } from '../requests/reader.ts';
+import { mayMultiRead, tryMultiRead } from '../requests/reader.ts';
 import { TurnBatches } from '../waiting/turn-batches.ts';
 import { DeferredWatch, NewZnodes } from './deferred-watch.ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
@@ -134,7 +134,7 @@ export class LockBatcher {
       const children: Child[] = [];
       for (const join of some) for (const child of this.#toChildren(join)) children.push(child);
       const unknown = children.filter(({ makesFolder, line }) => !makesFolder && !line.hasWaiters);
-      const isJoined = mayReadTogether(this.#client, unknown.length);
+      const isJoined = mayMultiRead(this.#client, unknown.length);
       const toRead: string[] = [];
       for (const { line, folder } of unknown) {
         if (isJoined && line.isForOne) toRead.push(folder);
@@ -217,7 +217,7 @@ export class LockBatcher {
   /** Never rejects: a contender that is not known to be alone lists its line, and meets a lasting error then. */
   async #findOnlyChildren(folders: readonly string[]): Promise<ReadonlySet<string>> {
     const reads = folders.map((path) => ({ kind: 'getChildren', path }) as const);
-    const lists = (await tryReadTogether(this.#client, reads)) ?? [];
+    const lists = (await tryMultiRead(this.#client, reads)) ?? [];
     return new Set(
       lists.flatMap((list) => (list.kind === 'getChildren' && list.children.length === 1 ? list.children : [])),
     );

@@ -12,7 +12,7 @@
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { internalsOf, unlessAborted } from 'zookeeper-client-ts/internal';
 import { AGAIN, done, type Next, PAUSE, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
-import { turnToStart } from '../waiting/starts.ts';
+import { waitToStart } from '../waiting/starts.ts';
 import { ListPatience } from './list-patience.ts';
 import { type JoinOptions, LockBatcher } from './lock-batcher.ts';
 import { LockNode } from './lock-node.ts';
@@ -149,7 +149,7 @@ export class LockNodes {
       if (!areThere.every(Boolean)) return this.startOver();
     }
     // Many grants that share a reply, or need none, would not let the event loop turn.
-    if (this.#options.isBatched) await turnToStart(this.#client.clock);
+    if (this.#options.isBatched) await waitToStart(this.#client.clock);
     // An earlier caller may have lost its place meanwhile.
     if (!nodes.every(isConfirmed) || LockNode.takePlaces(nodes, mayWait) !== 'taken') return AGAIN;
     const handles = nodes.map(({ znode }) => znode?.grant()).filter((handle) => handle !== undefined);

@@ -2,7 +2,7 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
-import { takeTurn } from '../waiting/take-turn.ts';
+import { runInOrder } from '../waiting/run-in-order.ts';
 import { pause, requestRun, resume } from './controls.ts';
 import { createEmpty, statePathOf } from './schedule-znodes.ts';
 
@@ -66,7 +66,7 @@ function toControl(client: CuratorFramework, path: string, { createsState }: { c
           if (createsState) await createEmpty(client, statePathOf(path), signal);
           await write(client, path, signal);
         };
-        return takeTurn(client, statePathOf(path), work, signal);
+        return runInOrder(client, statePathOf(path), work, signal);
       });
   return { runNow: toCall('runNow', requestRun), pause: toCall('pause', pause), resume: toCall('resume', resume) };
 }

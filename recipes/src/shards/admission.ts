@@ -32,7 +32,7 @@ export class Admission {
     this.#signal = signal;
   }
 
-  /** Resolves at the caller's turn, at the signal, or when the client is closed. */
+  /** Resolves when the caller is admitted, at the signal, or when the client is closed. */
   wait(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#waiting.push(resolve) > 1) return;

@@ -4,7 +4,7 @@
  *     taking → draining → stopping → closed
  *
  * What must always hold:
- * - Plan and claims only advise. Instances that disagree wait for each other's locks, and never both own a key.
+ * - Plan and lock reports only advise. Instances that disagree wait for each other's locks, and never both own a key.
  * - A key has at most one `KeyOwner` here. So its runs don't overlap in this instance, even after a lost session.
  * - Keys start and stop in slices, and the event loop turns between them.
  */
@@ -101,7 +101,7 @@ export class Instance extends Listenable<ShardsEvents> {
       log: this.#log,
       work: (key, ownership) => runCallback(callee, () => runWork(() => work(key, ownership), ownership)),
       isWanted: (key) => this.#phase === 'taking' && this.#assigned.has(key) && client.lifecycle !== 'STOPPED',
-      isClaimedByAnother: (key) => {
+      isReportedByAnother: (key) => {
         const owner = this.#present?.assignment.owners.get(fingerprintOf(key));
         return owner !== undefined && owner.uuid !== this.#planner.uuid;
       },
@@ -235,7 +235,7 @@ export class Instance extends Listenable<ShardsEvents> {
     const assignment = assign(group, own, this.#present?.assignment);
     this.#present = { plan: group.plan, assignment };
     // The plan gives it no key that it does not list.
-    if (own.isDraining && strandsKeys(group, own.uuid, assignment)) this.#planner.setKeys(assignment.claim.keys);
+    if (own.isDraining && strandsKeys(group, own.uuid, assignment)) this.#planner.setKeys(assignment.lockReport.keys);
     const { heldUpBy } = assignment;
     if (heldUpBy === undefined) this.#notice.stop();
     else

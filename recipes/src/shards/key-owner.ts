@@ -26,7 +26,7 @@ export interface KeyScope {
   readonly work: (key: string, ownership: Ownership) => Promise<unknown>;
   /** Whether work for this key may begin now. */
   readonly isWanted: (key: string) => boolean;
-  readonly isClaimedByAnother: (key: string) => boolean;
+  readonly isReportedByAnother: (key: string) => boolean;
   /** Called when the {@link Standing} of a key has changed. */
   readonly onStanding: () => void;
   readonly report: (error: unknown) => void;
@@ -62,7 +62,7 @@ export class KeyOwner {
       id,
       data: id,
       report,
-      isContended: () => this.#scope.isClaimedByAnother(this.#key),
+      isContended: () => this.#scope.isReportedByAnother(this.#key),
       onJoined: () => this.#note('joined'),
     } as const;
     while (this.#isWanted) {

@@ -4,16 +4,16 @@
  *
  *     <path>                  {"shards":1}; a write to it tells all instances to plan now
  *       members/<member>      ephemeral, one for each instance; its data is the instance's key list
- *       claims/<claim>        ephemeral, one for each instance; its data lists the keys in whose lines it stands
+ *       claims/<report>       ephemeral, one for each instance: its lock report, the keys in whose lines it stands
  *       keys/<key>            a container, with the znodes of a write lock; they store the instance's id
  *
  *     member   = uuid "_" session "_" list "_" id    ; the session in hex; id and key as in `znode-names.ts`
- *     claim    = uuid "_" session "_" list "_" roster "-" ( "idle" / "asking" / "draining" )
+ *     report   = uuid "_" session "_" list "_" roster "-" ( "idle" / "asking" / "draining" )
  *     list     = count "-" 12HEX                     ; equal for equal key lists, so each is read only once
  *     key-list = *fingerprint                        ; 6 bytes each, big-endian, ascending, none twice
  *
- * A member's znode never changes, nor does a claim. An instance replaces them in one transaction each. Instances of 0.2.0
- * neither store nor read claims.
+ * A member's znode never changes, nor does a report. An instance replaces them in one transaction each. Instances of 0.2.0
+ * neither store nor read reports.
  */
 import { joinPath, type SessionId } from 'zookeeper-client-ts';
 import { hasMarkedUuid } from '../children/marked-uuid.ts';
@@ -28,7 +28,7 @@ const FINGERPRINT_BYTES = 6;
 export const KEYS_MAX = 100_000;
 
 export const membersPathOf = (path: string): string => joinPath(path, 'members');
-export const claimsPathOf = (path: string): string => joinPath(path, 'claims');
+export const reportsPathOf = (path: string): string => joinPath(path, 'claims');
 export const keysPathOf = (path: string): string => joinPath(path, 'keys');
 export const lockPathOf = (path: string, key: string): string => joinPath(keysPathOf(path), toZnodeName(key));
 
@@ -73,15 +73,15 @@ export interface LockReport {
 export const toRosterName = (members: readonly Member[]): string =>
   fingerprintOf(members.map(({ uuid }) => uuid).join()).toString(16);
 
-/** A claim's name has this where a member's has its id. */
-export const toClaimLabel = ({ roster, state }: LockReport): string => `${roster}-${state}`;
+/** A report's name has this where a member's has its id. */
+export const toReportLabel = ({ roster, state }: LockReport): string => `${roster}-${state}`;
 
-export function fromClaimLabel(label: string): Omit<LockReport, 'keys'> {
+export function fromReportLabel(label: string): Omit<LockReport, 'keys'> {
   const [roster = '', state] = label.split('-');
   return { roster, state: state === 'idle' || state === 'draining' ? state : 'asking' };
 }
 
-/** The keys that an instance knows or claims. Keys with equal fingerprints count as one, and go to the same instance. */
+/** The keys that an instance knows or reports. Keys with equal fingerprints count as one, and go to the same instance. */
 export interface KeyList {
   readonly name: string;
   /** Ascending, none twice. */

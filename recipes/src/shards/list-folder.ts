@@ -11,7 +11,7 @@ import { reportUnknownChildren } from '../children/unknown-children.ts';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { UnknownContenderError } from '../ownership/contender-names.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
-import { mayReadTogether, Reader } from '../requests/reader.ts';
+import { mayMultiRead, Reader } from '../requests/reader.ts';
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { bytesOfList, fromMemberName, type KeyList, type Member, readKeyList, toMemberName } from './layout.ts';
 
@@ -74,7 +74,7 @@ export class ListFolder {
     for (const name of lists.keys()) if (!sources.has(name)) lists.delete(name);
     const missing = [...sources.values()].filter(({ list }) => !lists.has(list));
     const client = this.#client;
-    const reader = mayReadTogether(client, missing.length) ? new Reader(client, this.#options.signal) : undefined;
+    const reader = mayMultiRead(client, missing.length) ? new Reader(client, this.#options.signal) : undefined;
     const isWhole = (await Promise.all(missing.map((each) => this.#readList(each, reader)))).every(Boolean);
     if (!isWhole) this.doubt();
     return { lists: new Map(lists), isWhole };

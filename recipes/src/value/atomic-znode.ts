@@ -7,8 +7,8 @@
  * - A change with `succeeded: true` was applied exactly once; one with `succeeded: false` was not applied. If the
  *   outcome is unknown, the call rejects with `ConnectionLossError`, and the change was applied at most once
  *   (`conditional-write.ts`).
- * - One client's changes to one znode take turns, even through different objects, so only different clients conflict. A
- *   change never waits for a lock during its turn: the lock's holder may be waiting for that turn.
+ * - One client's changes to one znode run in order, even through different objects, so only different clients conflict. A
+ *   change never waits for a lock while later ones wait for it: the lock's holder may be among those.
  */
 
 import {
@@ -28,7 +28,7 @@ import type { Ownership } from '../ownership/ownership.ts';
 import { deserialize, type Serializer, serialize, withoutChecks } from '../serializer/serializer.ts';
 import { ConflictBackoff } from '../waiting/conflict-backoff.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
-import { takeTurn } from '../waiting/take-turn.ts';
+import { runInOrder } from '../waiting/run-in-order.ts';
 import { assertConditional, writeIfUnchanged } from './conditional-write.ts';
 import { Comparisons, Contest } from './contest.ts';
 
@@ -98,9 +98,9 @@ type Trial<T, Missing> =
 /**
  * A change with `succeeded: true` was applied exactly once; one with `succeeded: false` was not applied. If the outcome
  * is unknown, the call rejects with `ConnectionLossError`, and the change was applied at most once. Calls of one client
- * take turns, even through different objects. There is nothing to close.
+ * run in order, even through different objects. There is nothing to close.
  *
- * After three conflicts, a change waits for a turn in which other clients stand back. So does a loop around
+ * After three conflicts, a change waits for the right of way, and other clients stand back. So does a loop around
  * `compareAndSet`, but only during its calls. Curator's clients don't stand back.
  *
  * A change briefly creates a child, so writers need CREATE and DELETE on the znode. A znode that is created anew
@@ -260,7 +260,7 @@ export class AtomicZnode<T, Missing> {
   }
 
   #tryUnder(retry: RetryPolicy, request: ChangeRequest<T, Missing>) {
-    return takeTurn(this.#client, this.path, () => this.#tryWithRetries(retry, request), request.signal);
+    return runInOrder(this.#client, this.path, () => this.#tryWithRetries(retry, request), request.signal);
   }
 
   async #tryWithRetries(retry: RetryPolicy, request: ChangeRequest<T, Missing>) {
@@ -269,7 +269,7 @@ export class AtomicZnode<T, Missing> {
     const startedAt = clock.now();
     const { contest, signal } = request;
     for (let tries = 1; ; tries++) {
-      const trial = await contest.attempt((hasTurn) => this.#tryOnce(request, hasTurn), signal);
+      const trial = await contest.attempt((hasRightOfWay) => this.#tryOnce(request, hasRightOfWay), signal);
       const elapsedMs = clock.now() - startedAt;
       if (trial.kind === 'written') this.#backoff.onSuccess();
       if (trial.kind !== 'overtaken') return { trial, tries, timeMs: elapsedMs };
@@ -282,7 +282,7 @@ export class AtomicZnode<T, Missing> {
     }
   }
 
-  async #tryOnce(request: ChangeRequest<T, Missing>, hasTurn: boolean): Promise<Trial<T, Missing>> {
+  async #tryOnce(request: ChangeRequest<T, Missing>, hasRightOfWay: boolean): Promise<Trial<T, Missing>> {
     const { change, signal, isForced = false } = request;
     const { value: found, stat } = await this.#read(signal, { isForced });
     const version = stat?.version;
@@ -291,7 +291,14 @@ export class AtomicZnode<T, Missing> {
     if (!isForced) assertConditional(this.path, version);
     const data = changed.data ?? serialize(this.#parts.serializer, this.path, changed.value);
     const zxid = !isForced && isYoung(stat) ? stat?.mzxid : undefined;
-    return (await writeIfUnchanged(this.#client, this.path, { data, version, zxid, stat, signal, givesWay: !hasTurn }))
+    return (await writeIfUnchanged(this.#client, this.path, {
+      data,
+      version,
+      zxid,
+      stat,
+      signal,
+      givesWay: !hasRightOfWay,
+    }))
       ? { kind: 'written', found, written: changed.value }
       : { kind: 'overtaken', found };
   }

@@ -16,8 +16,8 @@
  * The writer needs permission to create and delete children of the znode. The znode cannot be deleted during a write.
  * An ephemeral znode can have no mark. It is written by its version alone, and a lost reply may leave the outcome unknown.
  *
- * A write that gives way also creates and deletes the gate of `writers-line.ts` in its transaction. That fails while
- * another writer has its turn, and costs no request.
+ * A write that gives way also creates and deletes the gate of `right-of-way.ts` in its transaction. That fails while
+ * another writer has the right of way, and costs no request.
  *
  * What must always hold: however often the transaction arrives in one session, it is applied once at most. If it is
  * refused because of the mark, it was applied before. The outcome is unknown only if the retry policy ends before a
@@ -49,7 +49,7 @@ import {
 import { keepValue } from '../container/keep-znode.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { GateClosed } from './contest.ts';
-import { isEphemeral, lineOf, MARK } from './line-names.ts';
+import { isEphemeral, MARK, writerQueueOf } from './writer-queue.ts';
 
 export interface ConditionalWrite {
   readonly data: Uint8Array;
@@ -61,7 +61,7 @@ export interface ConditionalWrite {
   readonly signal?: AbortSignal | undefined;
   /** @internal The stat that was read. It saves a request if the znode is ephemeral. */
   readonly stat?: Stat | undefined;
-  /** @internal Whether to throw `GateClosed` while another writer has its turn. */
+  /** @internal Whether to throw `GateClosed` while another writer has the right of way. */
   readonly givesWay?: boolean | undefined;
 }
 
@@ -110,7 +110,7 @@ export async function writeIfUnchanged(
 
 async function writeUnmarked(client: CuratorFramework, path: string, write: ConditionalWrite): Promise<boolean> {
   const { data, version, zxid, signal, stat, givesWay } = write;
-  if (givesWay && isEphemeral(stat) && (await isClosed(client, lineOf(path, stat).gate, signal)))
+  if (givesWay && isEphemeral(stat) && (await isClosed(client, writerQueueOf(path, stat).gate, signal)))
     throw new GateClosed();
   if (zxid !== undefined && (await client.checkExists(path, { signal }))?.mzxid !== zxid) return false;
   const fate = newFate();
@@ -169,7 +169,7 @@ async function writeOnce(
   const { sessionId } = client;
   const fate = newFate();
   const call = { signal, [FATE]: fate };
-  const { gate } = lineOf(path);
+  const { gate } = writerQueueOf(path);
   let mayBeThere = true;
   let isGateClosed = false;
   try {

@@ -3,7 +3,7 @@ import { ConnectionLossError, NoAuthError } from 'zookeeper-client-ts';
 import { FakeServers, settle } from '../fake-client.fixture.ts';
 import { OneShotWatches } from './one-shot-watches.ts';
 import { done, type Next, PAUSE, RecipeLoop, type RunOptions, SLEEP } from './recipe-loop.ts';
-import { takeTurn } from './take-turn.ts';
+import { runInOrder } from './run-in-order.ts';
 
 function start(step: (count: number) => Next<string> | Promise<Next<string>>, options?: RunOptions) {
   const client = new FakeServers().newClient().start();
@@ -95,21 +95,21 @@ it('OneShotWatches knows which watches are set, and removes them', async () => {
   expect(servers.watches).toEqual([]);
 });
 
-it('takeTurn starts at once, and keeps the order when a caller in between gives up', async () => {
+it('runInOrder starts at once, and keeps the order when a caller in between gives up', async () => {
   const { framework } = new FakeServers().newClient();
   const events: string[] = [];
-  const turn = (name: string, signal?: AbortSignal) => {
+  const call = (name: string, signal?: AbortSignal) => {
     const work = async () => {
       events.push(`${name} begins`);
       await settle();
       events.push(`${name} ends`);
     };
-    return takeTurn(framework, '/p', work, signal);
+    return runInOrder(framework, '/p', work, signal);
   };
   const abort = new AbortController();
-  const turns = [turn('a'), turn('b', abort.signal).catch(() => events.push('b gives up')), turn('c')];
+  const calls = [call('a'), call('b', abort.signal).catch(() => events.push('b gives up')), call('c')];
   expect(events).toEqual(['a begins']);
   abort.abort();
-  await Promise.all(turns);
+  await Promise.all(calls);
   expect(events).toEqual(['a begins', 'b gives up', 'a ends', 'c begins', 'c ends']);
 });

@@ -25,12 +25,12 @@ const startsOf = new WeakMap<Clock, Starts>();
  * Calls `start` now or later. It must not throw, and must check that its work is still wanted.
  * @param start begins the work, or resolves the promise that the work waits for
  */
-export function startInTurn(clock: Clock, start: () => void): void {
+export function scheduleStart(clock: Clock, start: () => void): void {
   getOrCreate(startsOf, clock, () => new Starts(clock)).add(start);
 }
 
 /** Resolves when the caller's work may start. */
-export const turnToStart = (clock: Clock): Promise<void> => new Promise((resolve) => startInTurn(clock, resolve));
+export const waitToStart = (clock: Clock): Promise<void> => new Promise((resolve) => scheduleStart(clock, resolve));
 
 class Starts {
   readonly #clock: Clock;

@@ -29,7 +29,7 @@ export class TurnBatches {
     else this.#openTurn();
   }
 
-  /** Settles as `request` does, when it is the turn of its callers. */
+  /** Settles as `request` does, in a turn that its callers have to themselves. */
   async pass<T>(request: Promise<T>, callerCount: number): Promise<T> {
     this.#underWay++;
     try {

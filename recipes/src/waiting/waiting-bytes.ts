@@ -1,5 +1,5 @@
 /**
- * Bounds the memory of the recipes' calls. They wait in lines of their own, where the client's limits don't see them.
+ * Bounds the memory of the recipes' calls. They wait in queues of their own, where the client's limits don't see them.
  * Clients with one clock share a process, and so a heap.
  */
 import { type Clock, ThrottledOpError } from 'zookeeper-client-ts';

@@ -24,7 +24,7 @@ it('items are handed out in the order of their takes, not of their replies', () 
   slots.set(at(0), UNWANTED);
   expect(slots.next).toBe(at(1));
   move(1, 'delivered');
-  expect([slots.lineFrom(at(1)).length, slots.lineFrom(at(2)).length]).toEqual([0, 1]);
+  expect([slots.bufferedFrom(at(1)).length, slots.bufferedFrom(at(2)).length]).toEqual([0, 1]);
 });
 
 it('an acknowledgement makes room as soon as it is sent, and gives it up if it fails', () => {

@@ -38,7 +38,7 @@ export class Slots<Item> {
   readonly #limits: SlotLimits;
   readonly #all = new ChurnMap<Slot<Item>, true>();
   /** The slots that have messages to hand out, or will have, the next one first. */
-  readonly #line: Slot<Item>[] = [];
+  readonly #buffer: Slot<Item>[] = [];
   #delivered = 0;
   #settling = 0;
   #returning = 0;
@@ -60,7 +60,7 @@ export class Slots<Item> {
 
   /** The slot whose message is handed out next. */
   get next(): Slot<Item> | undefined {
-    return this.#line[0];
+    return this.#buffer[0];
   }
 
   all(): Slot<Item>[] {
@@ -68,17 +68,17 @@ export class Slots<Item> {
   }
 
   /** This slot and those that are handed out after it. None if it has nothing to hand out. */
-  lineFrom(slot: Slot<Item> | undefined): Slot<Item>[] {
-    const index = slot === undefined ? -1 : this.#line.indexOf(slot);
-    return index < 0 ? [] : this.#line.slice(index);
+  bufferedFrom(slot: Slot<Item> | undefined): Slot<Item>[] {
+    const index = slot === undefined ? -1 : this.#buffer.indexOf(slot);
+    return index < 0 ? [] : this.#buffer.slice(index);
   }
 
   /** @param callers how many wait for a message */
   hasRoom(callers: number): boolean {
     const { prefetch, takesOnDemand } = this.#limits;
     if (this.#returning > 0 || this.#isFull) return false;
-    if (takesOnDemand) return this.#line.length < callers;
-    this.#isFilling ||= this.#line.length <= prefetch / 2;
+    if (takesOnDemand) return this.#buffer.length < callers;
+    this.#isFilling ||= this.#buffer.length <= prefetch / 2;
     return this.#isFilling;
   }
 
@@ -86,7 +86,7 @@ export class Slots<Item> {
   roomFor(callers: number): number {
     const { prefetch, takesOnDemand } = this.#limits;
     const free = prefetch - this.#all.size + this.#settling;
-    return takesOnDemand ? Math.min(free, callers - this.#line.length) : free;
+    return takesOnDemand ? Math.min(free, callers - this.#buffer.length) : free;
   }
 
   /** Adds a slot, changes its state, or removes it. */
@@ -97,8 +97,8 @@ export class Slots<Item> {
     this.#count(state, 1);
     if (state.kind === 'ended') this.#all.delete(slot);
     else if (before.kind === 'ended') this.#all.set(slot, true);
-    if (isInLine(state) && !isInLine(before)) this.#line.push(slot);
-    else if (isInLine(before) && !isInLine(state)) this.#leaveLine(slot);
+    if (isBuffered(state) && !isBuffered(before)) this.#buffer.push(slot);
+    else if (isBuffered(before) && !isBuffered(state)) this.#leaveBuffer(slot);
     if (this.#isFull) this.#isFilling = false;
   }
 
@@ -112,11 +112,11 @@ export class Slots<Item> {
     else if (state.kind === 'returning' || (state.kind === 'taking' && !state.isWanted)) this.#returning += change;
   }
 
-  #leaveLine(slot: Slot<Item>): void {
-    if (this.#line[0] === slot) this.#line.shift();
-    else this.#line.splice(this.#line.indexOf(slot), 1);
+  #leaveBuffer(slot: Slot<Item>): void {
+    if (this.#buffer[0] === slot) this.#buffer.shift();
+    else this.#buffer.splice(this.#buffer.indexOf(slot), 1);
   }
 }
 
-const isInLine = (state: SlotState<unknown>): boolean =>
+const isBuffered = (state: SlotState<unknown>): boolean =>
   state.kind === 'ready' || (state.kind === 'taking' && state.isWanted);

@@ -9,7 +9,7 @@ import type { CuratorFramework, SessionId } from 'zookeeper-client-ts';
 import { getOrCreate, internalsOf } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { idleOf } from '../waiting/idle.ts';
-import { TurnLimit } from '../waiting/turn-limit.ts';
+import { LocalSemaphore } from '../waiting/local-semaphore.ts';
 
 const MARKS_MAX = 1_000;
 
@@ -41,7 +41,7 @@ export async function deleteMark({ client, report }: MarkUser, mark: Mark): Prom
 
 export class SpareMarks {
   /** Each transaction needs one. */
-  readonly turns = new TurnLimit(MARKS_MAX);
+  readonly semaphore = new LocalSemaphore(MARKS_MAX);
   /** By the last user of each, oldest first. */
   readonly #marks = new Map<MarkUser, Mark>();
   /** The same users, by {@link keyOf}. */

@@ -1,7 +1,7 @@
 /** A persistent znode that says something by existing: a barrier is closed, an instance is in maintenance. */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { keepFlag } from '../container/keep-znode.ts';
-import { takeTurn } from '../waiting/take-turn.ts';
+import { runInOrder } from '../waiting/run-in-order.ts';
 
 /**
  * Creates or deletes the znode, unless that is done already. The client's last call wins.
@@ -9,7 +9,7 @@ import { takeTurn } from '../waiting/take-turn.ts';
  */
 export function setFlag(client: CuratorFramework, path: string, isSet: boolean, signal: AbortSignal): Promise<void> {
   const write = () => (isSet ? create(client, path, signal) : client.delete(path, { quietly: true, signal }));
-  return takeTurn(client, path, write, signal);
+  return runInOrder(client, path, write, signal);
 }
 
 async function create(client: CuratorFramework, path: string, signal: AbortSignal): Promise<void> {

@@ -96,7 +96,7 @@ describe.skipIf(missing !== undefined)('a job queue on Apache ZooKeeper', { time
     expect(worker.errors).toEqual([]);
   });
 
-  it('lets idle workers doze, and runs each job once when their lookout has gone', async () => {
+  it('lets idle workers be passive, and runs each job once when their monitor has gone', async () => {
     const { client, jobs } = await open('/dozing');
     await jobs.resume();
     const workers = await Promise.all(numbers(6).map(() => open('/dozing')));
@@ -108,12 +108,12 @@ describe.skipIf(missing !== undefined)('a job queue on Apache ZooKeeper', { time
       added.push(job.id);
       await job.result({ timeoutMs: PATIENCE.timeout });
     };
-    const lookoutAfterJob = () => addOne().then(() => client.checkExists('/dozing/lookout'));
-    let lookout = await lookoutAfterJob();
-    // One that has renewed its promise has been there long enough for the others to doze.
-    while (!lookout?.version) lookout = await sleep(10).then(lookoutAfterJob);
+    const monitorAfterJob = () => addOne().then(() => client.checkExists('/dozing/lookout'));
+    let monitor = await monitorAfterJob();
+    // One that has renewed its promise has been there long enough for the others to become passive.
+    while (!monitor?.version) monitor = await sleep(10).then(monitorAfterJob);
 
-    const { ephemeralOwner } = lookout;
+    const { ephemeralOwner } = monitor;
     const leaving = workers.filter((worker) => worker.client.sessionId === ephemeralOwner);
     expect(leaving).toHaveLength(1);
     await leaving[0]?.client.close();

@@ -36,7 +36,7 @@ it.for([
   const completed = async () => (await client.checkExists(LOG)).numChildren;
   const goOn = async () => expect.poll(completed, OFTEN).toBeGreaterThan((await completed()) + 30);
 
-  // The first three workers keep the house, so both versions do. From five on, the current ones doze without offers.
+  // The first three workers keep the house, so both versions do. From five on, the current ones become passive without offers.
   for (const [index, version] of [...both, ...both, 'current', 'current'].entries()) {
     await crew.start('worker', version);
     await expect.poll(members, OFTEN).toHaveLength(index + 1);
@@ -50,7 +50,7 @@ it.for([
   for (const version of both) {
     let victim: GuardedProcess | undefined = crew.living('worker', version).at(-1);
     if (!hasOffers)
-      await expect.poll(async () => (victim = await findLookout(client, crew.living('worker'))), OFTEN).toBeDefined();
+      await expect.poll(async () => (victim = await findMonitor(client, crew.living('worker'))), OFTEN).toBeDefined();
     await crew.replace(victim, 'SIGKILL');
     await crew.replace(crew.living('worker', version)[0], 'SIGURG');
     await crew.replace(crew.living('producer', version)[0], 'SIGKILL');
@@ -146,13 +146,13 @@ async function newCrew(connectString) {
   };
 }
 
-/** Undefined unless a lookout has renewed its promise, so that the others have had time to doze. */
-async function findLookout(client, workers) {
-  const lookout = await client.checkExists(`${PATH}/lookout`);
-  if (!lookout?.version) return undefined;
+/** Undefined unless a monitor has renewed its promise, so that the others have had time to become passive. */
+async function findMonitor(client, workers) {
+  const monitor = await client.checkExists(`${PATH}/lookout`);
+  if (!monitor?.version) return undefined;
   for (const name of await client.getChildren(`${PATH}/workers`)) {
     const { data, stat } = await client.getData(`${PATH}/workers/${name}`);
-    if (stat.ephemeralOwner === lookout.ephemeralOwner)
+    if (stat.ephemeralOwner === monitor.ephemeralOwner)
       return workers.find(({ pid }) => String(data).endsWith(`:${pid}`));
   }
 }

@@ -8,17 +8,17 @@ const OLD = { servers: 'ZOOKEEPER_3_5', partitions: 32 } as const;
 
 const withCrew = (options: CrewOptions) => withAnyCrew({ ...options, hasOffers: false });
 
-/** Enough jobs have gone by that the workers doze. */
-async function withDozers(options: CrewOptions) {
+/** Enough jobs have gone by that the workers are passive. */
+async function withPassiveWorkers(options: CrewOptions) {
   const world = await withCrew(options);
   await world.trickle(30, 10);
-  const lookoutOf = () => {
+  const monitorOf = () => {
     const { tree } = world.run.server.database;
     const node = tree.find('/jobs/lookout');
     const owner = node === undefined ? undefined : tree.stat(node).ephemeralOwner;
     return world.crew.find(({ client }) => client.sessionId === owner);
   };
-  return { ...world, lookoutOf };
+  return { ...world, monitorOf };
 }
 
 it.each([
@@ -28,7 +28,7 @@ it.each([
   { workers: 50, partitions: 1 },
   { workers: 50, partitions: 4 },
 ])('a job costs idle workers at most 10 events and 5 requests: %j', async (options) => {
-  const { run, trickle, trafficOf, starts } = await withDozers(options);
+  const { run, trickle, trafficOf, starts } = await withPassiveWorkers(options);
   const { events, requests } = await trafficOf(() => trickle(200, 10, 5).then(() => run.runFor(20)));
   expect(starts).toHaveLength(230);
   expect(events / 200).toBeLessThanOrEqual(10);
@@ -40,14 +40,14 @@ it.each([
   ['at one job a second', {}, 1_000, {}],
   ['if it is delayed', {}, 10, { delayMs: 50 }],
 ] as const)('a job costs 20 idle workers few events %s', async (_, options, gapMs, job) => {
-  const { trickle, trafficOf } = await withDozers({ workers: 20, ...options });
+  const { trickle, trafficOf } = await withPassiveWorkers({ workers: 20, ...options });
   const { events } = await trafficOf(() => trickle(60, gapMs, 0, job));
-  // Three keepers and the lookout see a delayed ticket come and go.
+  // Three keepers and the monitor see a delayed ticket come and go.
   expect(events / 60).toBeLessThanOrEqual('delayMs' in job ? 10 + 8 : 10);
 });
 
-it('workers that stay busy doze too', async () => {
-  const { run, trickle, trafficOf, waitOf } = await withDozers({ workers: 30 });
+it('workers that stay busy become passive too', async () => {
+  const { run, trickle, trafficOf, waitOf } = await withPassiveWorkers({ workers: 30 });
   for (let count = 0; count < 5; count++) await waitOf(Number.POSITIVE_INFINITY);
   await run.runFor(8_000);
   await trickle(100, 10);
@@ -55,17 +55,17 @@ it('workers that stay busy doze too', async () => {
 });
 
 it.each([{}, OLD])('the workers of a queue that has become quiet send nothing: %j', async (options) => {
-  const { run, trafficOf, waitOf, lookoutOf } = await withDozers({ workers: 20, ...options });
-  expect(lookoutOf()).toBeDefined();
+  const { run, trafficOf, waitOf, monitorOf } = await withPassiveWorkers({ workers: 20, ...options });
+  expect(monitorOf()).toBeDefined();
   await waitOf(Number.POSITIVE_INFINITY);
-  // The first worker takes one last census.
+  // The first worker checks the counts once more.
   await run.runFor(20_000);
-  expect([await trafficOf(() => run.runFor(20_000)), lookoutOf()]).toEqual([{ events: 0, requests: 0 }, undefined]);
+  expect([await trafficOf(() => run.runFor(20_000)), monitorOf()]).toEqual([{ events: 0, requests: 0 }, undefined]);
 });
 
 it('a job that is due tomorrow costs the workers of a quiet queue under one request a second', async () => {
   const { run, jobs, trafficOf } = await withCrew({ workers: 20 });
-  // New workers doze, until they find the queue quiet.
+  // New workers are passive, until they find the queue quiet.
   await run.runFor(20_000);
   await run.perform(() => jobs.add('tomorrow', { delayMs: 86_400_000 }));
   await run.runFor(1_000);
@@ -77,27 +77,27 @@ it.each([{}, { partitions: 2 }, OLD])(
   async (options) => {
     // The freeze meets each phase of the survivor's reads.
     for (let phase = 0; phase < 8; phase++) {
-      const { run, crew, trickle, waitOf, lookoutOf } = await withDozers({ workers: 12, ...options });
+      const { run, crew, trickle, waitOf, monitorOf } = await withPassiveWorkers({ workers: 12, ...options });
       await trickle(10 * phase, 10);
-      const survivor = crew.filter((worker) => worker !== lookoutOf())[3 + phase];
+      const survivor = crew.filter((worker) => worker !== monitorOf())[3 + phase];
       for (const worker of crew) if (worker !== survivor) run.world.freeze(worker.process);
       for (let count = 0; count < 3; count++) expect(await waitOf()).toBeLessThan(2_000);
     }
   },
 );
 
-it.each([{}, { partitions: 1 }, OLD])('a job starts soon while one dozer has room: %j', async (options) => {
-  const { trickle, waitOf } = await withDozers({ workers: 12, ...options });
+it.each([{}, { partitions: 1 }, OLD])('a job starts soon while one passive worker has room: %j', async (options) => {
+  const { trickle, waitOf } = await withPassiveWorkers({ workers: 12, ...options });
   for (let busy = 0; busy < 12; busy++) {
     await trickle(20, 10);
     expect(await waitOf(Number.POSITIVE_INFINITY)).toBeLessThan(300);
   }
 });
 
-it.each(['dozed', 'were quiet'])('a due job starts within 2 s if the frozen first workers %s', async (state) => {
-  const { run, crew, waitOf, lookoutOf } = await withDozers({ workers: 20 });
+it.each(['were passive', 'were quiet'])('a due job starts within 2 s if the frozen first workers %s', async (state) => {
+  const { run, crew, waitOf, monitorOf } = await withPassiveWorkers({ workers: 20 });
   if (state === 'were quiet') await run.runFor(6_000);
-  const survivor = crew.findLast((worker) => worker !== lookoutOf());
+  const survivor = crew.findLast((worker) => worker !== monitorOf());
   for (const worker of crew) if (worker !== survivor) run.world.freeze(worker.process);
   for (const delayMs of [100, 1_500]) expect(await waitOf(0, { delayMs })).toBeLessThan(delayMs + 2_000);
 });
@@ -115,20 +115,20 @@ it('the job of a dead worker starts again within 2 s of the end of its session, 
   expect(starts).toHaveLength(2);
 });
 
-it('another worker replaces a frozen lookout, which then gives way', async () => {
-  const { run, trickle, trafficOf, lookoutOf } = await withDozers({ workers: 20 });
-  const first = lookoutOf();
+it('another worker replaces a frozen monitor, which then gives way', async () => {
+  const { run, trickle, trafficOf, monitorOf } = await withPassiveWorkers({ workers: 20 });
+  const first = monitorOf();
   run.world.freeze(first?.process as never);
   await trickle(250, 10);
   run.world.thaw(first?.process as never);
   await trickle(50, 10);
-  expect([undefined, first]).not.toContain(lookoutOf());
+  expect([undefined, first]).not.toContain(monitorOf());
   expect((await trafficOf(() => trickle(100, 10))).events / 100).toBeLessThanOrEqual(10);
 });
 
-it('workers that may not create the znode of the lookout stay awake, and seldom try again', async () => {
+it('workers that may not create the znode of the monitor stay active, and seldom try again', async () => {
   const { run, crew, trickle, trafficOf, waitOf } = await withCrew({ workers: 10 });
-  // New workers doze, until they find the queue quiet.
+  // New workers are passive, until they find the queue quiet.
   await run.runFor(6_000);
   await run.perform(() => run.client.setACL('/jobs', [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }]));
   await trickle(200, 10);
@@ -137,15 +137,15 @@ it('workers that may not create the znode of the lookout stay awake, and seldom 
   expect([run.textAt('/jobs/lookout'), crew.flatMap(({ errors }) => errors)]).toEqual([undefined, []]);
 });
 
-it('a lookout that stops deletes its znode, although its session goes on', async () => {
-  const { run, lookoutOf, waitOf } = await withDozers({ workers: 10 });
-  await run.perform(() => lookoutOf()?.jobs.close());
+it('a monitor that stops deletes its znode, although its session goes on', async () => {
+  const { run, monitorOf, waitOf } = await withPassiveWorkers({ workers: 10 });
+  await run.perform(() => monitorOf()?.jobs.close());
   expect(run.textAt('/jobs/lookout')).toBeUndefined();
   expect(await waitOf()).toBeLessThan(50);
 });
 
 it('jobs of many producers, which meet busy owners, stay cheap and start soon', async () => {
-  const { run, starts, trafficOf } = await withDozers({ workers: 50 });
+  const { run, starts, trafficOf } = await withPassiveWorkers({ workers: 50 });
   const addedAt: number[] = [];
   const { events } = await trafficOf(async () => {
     for (let count = 0; count < 300; count++) {

@@ -7,8 +7,8 @@ import type { RecipeWorld } from '../recipe-faults/recipe-world.fixture.ts';
 
 export const QUEUE = '/jobs';
 export const LOG = '/log';
-const SHELVES = ['waiting', 'delayed', 'blocked', 'done', 'failed'];
-/** The names on these shelves begin with a time. */
+const TICKET_STATES = ['waiting', 'delayed', 'blocked', 'done', 'failed'];
+/** The names in these states begin with a time. */
 const TIMED = ['delayed', 'done', 'failed'];
 
 export interface Task {
@@ -155,27 +155,27 @@ export class JobChecker {
   /** Each job is in one state, and each key has one holder. */
   #findFlaw(stored: readonly Stored[]): string | undefined {
     const run = this.#run;
-    const shelved = SHELVES.flatMap((shelf) =>
+    const tickets = TICKET_STATES.flatMap((state) =>
       run
-        .childrenOf(`${this.#queue}/${shelf}`)
-        .flatMap((number) => run.childrenOf(`${this.#queue}/${shelf}/${number}`))
-        .map((name) => ({ shelf, name })),
+        .childrenOf(`${this.#queue}/${state}`)
+        .flatMap((number) => run.childrenOf(`${this.#queue}/${state}/${number}`))
+        .map((name) => ({ state, name })),
     );
-    const places = [...shelved, ...[...this.#claims.keys()].map((name) => ({ shelf: 'running', name }))];
+    const places = [...tickets, ...[...this.#claims.keys()].map((name) => ({ state: 'running', name }))];
     const states = new Map(stored.map(({ ticket }) => [ticket, 0]));
-    for (const { shelf, name } of places) {
-      const ticket = TIMED.includes(shelf) ? name.slice(name.indexOf('-') + 1) : name;
+    for (const { state, name } of places) {
+      const ticket = TIMED.includes(state) ? name.slice(name.indexOf('-') + 1) : name;
       const count = states.get(ticket);
       if (count !== undefined) states.set(ticket, count + 1);
-      else if (shelf === 'running') run.mark('replaced while running');
-      else return `J-STATE: ${shelf}/${ticket} has no record`;
+      else if (state === 'running') run.mark('replaced while running');
+      else return `J-STATE: ${state}/${ticket} has no record`;
     }
     for (const { id, ticket } of stored) {
       const count = states.get(ticket);
       if (count !== 1) return `J-STATE: ${id} is in ${count} states`;
     }
     const holders = places
-      .filter(({ shelf }) => ['waiting', 'delayed', 'running'].includes(shelf))
+      .filter(({ state }) => ['waiting', 'delayed', 'running'].includes(state))
       .flatMap(({ name }) => /-2-(K\d)/.exec(name)?.[1] ?? []);
     const keys = run.childrenOf(`${this.#queue}/keys`);
     return String(holders.sort()) === String(keys.sort()) ? undefined : `J-ORDER: ${holders} hold the keys ${keys}`;

@@ -93,7 +93,7 @@ it('the end of a run reads nothing, because its successor was read with its clai
   await run.perform(() => jobs.pause());
   const readsAtStart: number[] = [];
   jobs.work(() => void readsAtStart.push(Number(count().reads)));
-  // The worker's census reads the key too.
+  // The worker's count check reads the key too.
   await run.runFor(1000);
   const count = countReads();
   await run.perform(() => jobs.resume());

@@ -77,7 +77,7 @@ it.each<CrewOptions>([
   { workers: 3, servers: 'ZOOKEEPER_3_5' },
 ])('a queue that runs one job at a time keeps their order: %j', LONG, async (crew) => {
   const { run, jobs, starts, trickle } = await withCrew(crew);
-  // The workers doze, or have offers, when the limit comes.
+  // The workers are passive, or have offers, when the limit comes.
   await trickle(20, 20);
   await run.perform(() => jobs.configure({ concurrency: 1 }));
   starts.length = 0;

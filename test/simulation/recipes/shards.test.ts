@@ -405,7 +405,7 @@ describe('a drain', () => {
     expect(router.state).toBe('CLOSED');
   });
 
-  it('leaves no key waiting for it beside instances that store no claims', async () => {
+  it('leaves no key waiting for it beside instances that store no lock reports', async () => {
     const { run, owners, join, settle } = await stage();
     await run.perform(async () => {
       await run.client.ensurePath(PATH);
@@ -478,22 +478,25 @@ describe('the znodes', () => {
     expect(owners.starts).toBe(12);
   });
 
-  it.each([PATH, `${PATH}/claims`])('do without claims, with one warning, if %s allows no child', async (path) => {
-    const { run, owners, errors, warnings, join, settle } = await stage();
-    await run.perform(async () => {
-      for (const each of [`${PATH}/members`, `${PATH}/keys`, path]) await run.client.ensurePath(each);
-      await run.client.setACL(
-        path,
-        READ_ACL.map((each) => ({ ...each, perms: each.perms | 2 })),
-      );
-    });
-    const a = await join('a');
-    const b = await join('b');
-    expect([owners.running.size, b.ownedKeys.size >= 5]).toEqual([12, true]);
-    await run.perform(() => a.close());
-    await settle();
-    expect([b.ownedKeys.size, errors, warnings]).toEqual([12, [], [expect.stringContaining('/tenants/claims')]]);
-  });
+  it.each([PATH, `${PATH}/claims`])(
+    'do without lock reports, with one warning, if %s allows no child',
+    async (path) => {
+      const { run, owners, errors, warnings, join, settle } = await stage();
+      await run.perform(async () => {
+        for (const each of [`${PATH}/members`, `${PATH}/keys`, path]) await run.client.ensurePath(each);
+        await run.client.setACL(
+          path,
+          READ_ACL.map((each) => ({ ...each, perms: each.perms | 2 })),
+        );
+      });
+      const a = await join('a');
+      const b = await join('b');
+      expect([owners.running.size, b.ownedKeys.size >= 5]).toEqual([12, true]);
+      await run.perform(() => a.close());
+      await settle();
+      expect([b.ownedKeys.size, errors, warnings]).toEqual([12, [], [expect.stringContaining('/tenants/claims')]]);
+    },
+  );
 
   it.each(['members', 'keys'])('are tried again while the server refuses those in %s', async (folder) => {
     const { run, owners, errors, join } = await stage();

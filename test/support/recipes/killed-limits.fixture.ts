@@ -92,7 +92,7 @@ export async function checkLimitsUnderKills(server: KillableServer & { readonly 
     const others = numbersTo(QUICK_JOBS.others).map((number) => `quick ${mishap} ${number}`);
     await Promise.all([add(ofKey, {}), add(others, {}, { priority: 1 })]);
     await add([`key quick: ${mishap} fails`, `${mishap} fails`], { fails: true }, { attempts: 2, retryPauseMs: [20] });
-    // It waits for a seat.
+    // It waits for a permit.
     await cancel(`key ${mishap}: 2`);
 
     if (mishap === 'server') {
@@ -109,7 +109,7 @@ export async function checkLimitsUnderKills(server: KillableServer & { readonly 
       else await crew.start();
     }
 
-    // Every slot and both seats of the key can be had again. One more job than that is left waiting.
+    // Every slot and both permits of the key can be had again. One more job than that is left waiting.
     await untilHeld(3);
     await Promise.all([...ofKey, ...others].map((id) => jobs.result(id, { timeoutMs: PATIENCE.timeout })));
     await hold(numbersTo(4).map((number) => `${mishap}: more ${number}`));

@@ -4,7 +4,7 @@ import { Reader } from '../../requests/reader.ts';
 import type { QueueBacklog } from '../../work/backlog.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { type Ended, Expiry, LINGER_MS } from '../store/keep.ts';
-import type { Shelf } from '../store/layout.ts';
+import type { TicketState } from '../store/layout.ts';
 import { filledFolders, firstToList, type JobCounts, listAll, sizeOf, toCounts, versionOf } from '../store/listing.ts';
 import { type Claim, Locator } from '../store/locate.ts';
 import { decodeNote, type JobRecord } from '../store/record.ts';
@@ -14,7 +14,7 @@ import { inGroups, type JobEntry, readRecord, toEntries } from './entries.ts';
 import { type JobInfo, type JobState, toInfo } from './job-info.ts';
 import { type Page, Pages } from './pages.ts';
 import { passedIn } from './passed-times.ts';
-import { dueIn, keptCountOf, listRunning, sectionsOf, shelvesOf, walkState } from './states.ts';
+import { dueIn, keptCountOf, listRunning, sectionsOf, ticketStatesOf, walkState } from './states.ts';
 import { type OwnView, readSynced, type Survey, Surveyor } from './survey.ts';
 
 export interface Located<T, Result, Data> {
@@ -24,7 +24,7 @@ export interface Located<T, Result, Data> {
 }
 
 const NO_JOBS: JobCounts = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 };
-const COUNTED: readonly Shelf[] = ['delayed', 'failed', 'done'];
+const COUNTED: readonly TicketState[] = ['delayed', 'failed', 'done'];
 /** How often a page is read whose jobs move on more quickly than that. */
 const READS_MAX = 8;
 
@@ -93,7 +93,7 @@ export class JobInspector<T, Result, Data> {
     if (record === undefined) return undefined;
     if (!seesLingering && (await new Expiry(reader, layout, keep).of(record)) <= now) return undefined;
     const isDelayed =
-      place?.shelf === 'delayed' && record.ticket.isDelayed && (hasWorkers || record.ticket.dueAt > now);
+      place?.state === 'delayed' && record.ticket.isDelayed && (hasWorkers || record.ticket.dueAt > now);
     const state = claim ? 'running' : (record.end?.state ?? (isDelayed ? 'delayed' : 'waiting'));
     return { info: await this.#toInfo(survey, record, state, claim), path: (claim ?? place)?.path };
   }
@@ -105,7 +105,7 @@ export class JobInspector<T, Result, Data> {
     const isShort = (survey: Survey) => longest.length < Math.min(enough, sizeIn(survey, state) - page.offset);
     let before: string | undefined;
     for (let reads = 0; reads < READS_MAX; reads++) {
-      const survey = await this.#surveyor.read(shelvesOf(state), signal);
+      const survey = await this.#surveyor.read(ticketStatesOf(state), signal);
       if (survey === undefined) break;
       const version = state === 'running' ? `${reads}` : versionOf(survey.folders[state]);
       if (reads > 0 && (version === before || !isShort(survey))) break;
@@ -127,7 +127,7 @@ export class JobInspector<T, Result, Data> {
     const { closed } = this.#store;
     // While the client drains, a closed queue still takes calls.
     const stops = closed.aborted ? [signal] : [signal, closed];
-    const survey = await this.#surveyor.read(shelvesOf(state), signal);
+    const survey = await this.#surveyor.read(ticketStatesOf(state), signal);
     if (survey === undefined) return [];
     const jobs: JobInfo<T, Result, Data>[] = [];
     // A job that moves meanwhile can be in two lists.

@@ -7,7 +7,7 @@
  */
 import type { Reader } from '../../requests/reader.ts';
 import { type Folder, firstToList, listAll, sizeOf, versionOf } from '../store/listing.ts';
-import { isParked, timeOf } from '../store/ticket.ts';
+import { isThrottled, timeOf } from '../store/ticket.ts';
 
 export interface Page {
   readonly offset: number;
@@ -22,8 +22,8 @@ export interface Section {
   readonly order: 'ticket' | 'time' | 'newest';
   /** Of the names with a time in front, it has only those on one side of this time. */
   readonly cut?: { readonly side: 'upTo' | 'after'; readonly time: number } | undefined;
-  /** Of the names with a time in front, it has only the parked ones, or none of those. */
-  readonly parked?: 'only' | 'none' | undefined;
+  /** Of the names with a time in front, it has only the throttled ones, or none of those. */
+  readonly throttled?: 'only' | 'none' | undefined;
   /** Up to `count` names that it leaves out. */
   readonly except?: { readonly count: number; readonly has: (name: string) => boolean } | undefined;
 }
@@ -87,9 +87,9 @@ export async function* walk(reader: Reader, sections: AsyncIterable<Section> | S
 
 /** At least `count` names, if the section has them. */
 async function headOf(reader: Reader, section: Section, count: number, last: Head | undefined): Promise<Head> {
-  const { folders, order, cut, parked } = section;
+  const { folders, order, cut, throttled } = section;
   // ClickHouse Keeper counts no deletion in `pzxid`.
-  const version = `${order} ${cut?.side} ${parked} ${sizeOf(folders)} ${versionOf(folders)}`;
+  const version = `${order} ${cut?.side} ${throttled} ${sizeOf(folders)} ${versionOf(folders)}`;
   const isCurrent = last?.version === version && (!cut || (last.gap.from <= cut.time && cut.time < last.gap.below));
   if (isCurrent && (last.isWhole || last.names.length >= count)) return last;
   // So a walk through all pages lists the folders at most twice.
@@ -99,14 +99,14 @@ async function headOf(reader: Reader, section: Section, count: number, last: Hea
 
 async function listHead(
   reader: Reader,
-  { folders, order, cut, parked }: Section,
+  { folders, order, cut, throttled }: Section,
   room: number,
   after?: string,
 ): Promise<Omit<Head, 'version'>> {
   const gap = { from: Number.NEGATIVE_INFINITY, below: Number.POSITIVE_INFINITY };
   const isInside = (name: string): boolean => {
     if (!TIME_PREFIX.test(name)) return true;
-    if (parked !== undefined && isParked(name) !== (parked === 'only')) return false;
+    if (throttled !== undefined && isThrottled(name) !== (throttled === 'only')) return false;
     if (cut === undefined) return true;
     const time = timeOf(name);
     if (time > cut.time) gap.below = Math.min(gap.below, time);

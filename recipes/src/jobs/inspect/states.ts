@@ -1,5 +1,5 @@
 /** Which tickets make up each state of jobs, and in which order. */
-import type { Shelf } from '../store/layout.ts';
+import type { TicketState } from '../store/layout.ts';
 import { filledFolders, sizeOf } from '../store/listing.ts';
 import { Locator } from '../store/locate.ts';
 import { isDue, readTicket } from '../store/ticket.ts';
@@ -10,7 +10,7 @@ import { type Passed, passedIn } from './passed-times.ts';
 import type { Survey } from './survey.ts';
 
 /** Those that a survey for the state must read. */
-export const shelvesOf = (state: JobState): readonly Shelf[] =>
+export const ticketStatesOf = (state: JobState): readonly TicketState[] =>
   state === 'running' ? [] : state === 'waiting' ? ['waiting', 'delayed'] : [state];
 
 /** Later jobs of the state are absent, although their znodes may linger. */
@@ -54,21 +54,21 @@ export async function* sectionsOf(
   const { reader, layout, folders, keep, hasWorkers, now } = survey;
   const after = (time: number) => ({ side: 'after', time }) as const;
   if (state === 'delayed') {
-    yield { folders: folders.delayed, order: 'time', parked: 'none', cut: hasWorkers ? undefined : after(now) };
+    yield { folders: folders.delayed, order: 'time', throttled: 'none', cut: hasWorkers ? undefined : after(now) };
     if (byOwnTime) yield await blockedSection(survey, state);
   } else if (state === 'waiting') {
     const due = await dueIn(survey);
     yield {
       folders: [...folders.waiting, ...due.folders],
       order: 'ticket',
-      parked: 'none',
+      throttled: 'none',
       cut: { side: 'upTo', time: now },
     };
-    const [blocked, [seats]] = await Promise.all([
+    const [blocked, [permits]] = await Promise.all([
       blockedSection(survey, byOwnTime ? state : undefined),
-      reader.sizes(layout.version > 1 && folders.delayed.length > 0 ? [layout.seats] : []),
+      reader.sizes(layout.version > 1 && folders.delayed.length > 0 ? [layout.permits] : []),
     ]);
-    yield { folders: seats ? folders.delayed : [], order: 'ticket', parked: 'only' };
+    yield { folders: permits ? folders.delayed : [], order: 'ticket', throttled: 'only' };
     yield blocked;
   } else yield { folders: folders[state], order: 'newest', cut: after(now - keep[state].ageMs) };
 }

@@ -10,7 +10,7 @@ import { canWrite } from '../../waiting/outage.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { type Ended, LINGER_MS, readKeep, type StoredKeep } from '../store/keep.ts';
-import { JobLayout, type Shelf } from '../store/layout.ts';
+import { JobLayout, type TicketState } from '../store/layout.ts';
 import { type Folder, filledFolders } from '../store/listing.ts';
 
 /** With multiRead, it is of one moment. */
@@ -22,8 +22,8 @@ export interface Survey {
   readonly records: number;
   readonly running: number;
   readonly hasWorkers: boolean;
-  /** None for a shelf that was not asked for. */
-  readonly folders: Readonly<Record<Shelf, readonly Folder[]>>;
+  /** None for a state that was not asked for. */
+  readonly folders: Readonly<Record<TicketState, readonly Folder[]>>;
   readonly keep: Readonly<Record<Ended, StoredKeep>>;
   /** The servers' time, as well as it is known without a write. */
   readonly now: number;
@@ -83,26 +83,31 @@ export class Surveyor {
   }
 
   /** Undefined if there is no queue. With `mayLag`, it sends no sync. */
-  async read(shelves: readonly Shelf[], signal?: AbortSignal, { mayLag = false } = {}): Promise<Survey | undefined> {
+  async read(
+    states: readonly TicketState[],
+    signal?: AbortSignal,
+    { mayLag = false } = {},
+  ): Promise<Survey | undefined> {
     const { client, path } = this.#store;
     const reader = new Reader(client, signal);
     for (;;) {
       const guess = this.layout;
-      const read = () => this.#read(reader, guess, shelves);
+      const read = () => this.#read(reader, guess, states);
       const [layout, survey] = await (mayLag
         ? Promise.all([JobLayout.read(reader, path), read()])
         : readSynced({ client, path, reader, signal }, read));
       if (layout === undefined) return undefined;
       this.#found = layout;
-      const hasRead = (shelf: Shelf) => guess.foldersOf(shelf).length >= layout.foldersOf(shelf).length;
-      if (layout.partitions === guess.partitions || shelves.every(hasRead)) return { ...survey, layout };
+      const hasRead = (state: TicketState) => guess.foldersOf(state).length >= layout.foldersOf(state).length;
+      if (layout.partitions === guess.partitions || states.every(hasRead)) return { ...survey, layout };
     }
   }
 
-  async #read(reader: Reader, layout: JobLayout, shelves: readonly Shelf[]): Promise<Survey> {
+  async #read(reader: Reader, layout: JobLayout, states: readonly TicketState[]): Promise<Survey> {
     const { client } = this.#store;
     const { time } = this.#own;
-    const foldersOf = (shelf: Shelf) => filledFolders(reader, shelves.includes(shelf) ? layout.foldersOf(shelf) : []);
+    const foldersOf = (state: TicketState) =>
+      filledFolders(reader, states.includes(state) ? layout.foldersOf(state) : []);
     const [jobs, [running = 0, workers], keepDone, keepFailed, waiting, delayed, blocked, done, failed] =
       await Promise.all([
         reader.data(layout.jobs),

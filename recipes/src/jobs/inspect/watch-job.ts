@@ -37,7 +37,7 @@ export class JobWatch<T, Result, Data> implements AsyncIterator<JobInfo<T, Resul
   /** Where the job was last seen. */
   #path: string | undefined;
   #yielded: string | undefined;
-  /** Calls of `next` take turns. It never rejects. */
+  /** Calls of `next` run in order. It never rejects. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(scope: JobWatchScope<T, Result, Data>, id: string) {

@@ -1,5 +1,5 @@
 /**
- * Reads the links of a key's line (`key-line.ts`). Their numbers are guessed, because a list grows with the line.
+ * Reads the links of a key's FIFO (`key-fifo.ts`). Their numbers are guessed, because a list grows with the FIFO.
  *
  * What must always hold: a number below the server's counter that has no link will never have one. So reads that are
  * made one after the other miss no earlier link.
@@ -19,11 +19,11 @@ export interface KeyLink {
 const READS_AT_ONCE_MAX = 128;
 /** A list of so many names costs about as much as one read. */
 const NAMES_PER_READ = 4;
-/** So many jobs may join a line between a producer's read and its write. Beyond that, a link can't be found by its hint. */
-const OVERTAKERS_MAX = 1_024;
+/** So many jobs may join a FIFO between a producer's read and its write. Beyond that, a link can't be found by its hint. */
+const JOINED_MEANWHILE_MAX = 1_024;
 const HALF_RANGE = 2 ** 31;
 
-/** A line as the key's znode has shown it. */
+/** A FIFO as the key's znode has shown it. */
 export class KeyLinks {
   /** No link has an earlier number. */
   readonly next: number;
@@ -46,7 +46,7 @@ export class KeyLinks {
 
   /**
    * Apache's counter stays at 2147483647, although the transaction that gets there goes on with negative numbers. Later
-   * links would then have no order. The counter starts anew with the key's znode, when the line is empty.
+   * links would then have no order. The counter starts anew with the key's znode, when the FIFO is empty.
    */
   async isUsedUp(): Promise<boolean> {
     if (this.end !== HALF_RANGE - 1) return this.end === -1 && this.next < -HALF_RANGE / 2;
@@ -74,12 +74,12 @@ export class KeyLinks {
 
   /** @param hint what {@link end} was when the job was about to join */
   async find(ticketName: string, hint: number): Promise<KeyLink | undefined> {
-    // A hint beyond the end is that of an earlier line of this key, which has ended just before the job joined.
+    // A hint beyond the end is that of an earlier FIFO of this key, which has ended just before the job joined.
     const first = stepsBetween(hint, this.end) % HALF_RANGE < HALF_RANGE / 2 ? hint : this.next;
-    const overtakers = Math.min(stepsBetween(first, this.end) % HALF_RANGE, OVERTAKERS_MAX);
-    // The highest bit is wrong if 2^31 jobs have joined and left during one turn.
+    const joinedMeanwhile = Math.min(stepsBetween(first, this.end) % HALF_RANGE, JOINED_MEANWHILE_MAX);
+    // The highest bit is wrong if 2^31 jobs have joined and left under one holder.
     const guess = (at: number) =>
-      at >> 1 <= overtakers ? counterAfter(first, (at >> 1) + (at % 2) * HALF_RANGE) : undefined;
+      at >> 1 <= joinedMeanwhile ? counterAfter(first, (at >> 1) + (at % 2) * HALF_RANGE) : undefined;
     for await (const links of this.#readAll(guess)) {
       const link = links.find((each) => each.ticketName === ticketName);
       if (link !== undefined) return link;

@@ -4,7 +4,7 @@ import { hasCode, type TransactionOp } from 'zookeeper-client-ts';
 import { atExactVersion, tryTransaction } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { Reader } from '../../requests/reader.ts';
-import { takeTurn } from '../../waiting/take-turn.ts';
+import { runInOrder } from '../../waiting/run-in-order.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { createOp, deleteOp, type JobLayout, unchangedOp, writeOp } from '../store/layout.ts';
 import { warnOfLifted } from '../store/lifted-limits.ts';
@@ -56,7 +56,7 @@ function repeat({ client, path }: Store, signal: AbortSignal, attempt: () => Pro
   const run = async () => {
     while (!(await attempt())) signal.throwIfAborted();
   };
-  return takeTurn(client, path, run, signal);
+  return runInOrder(client, path, run, signal);
 }
 
 /** In layout 1. The queue's head shows that it has not been extended. */
@@ -100,7 +100,7 @@ async function write(
   const next = changeSettings(text, hasNewRate ? { ...change, former: count?.former } : change);
   const ops = [atExactVersion(writeOp(path, next, znode.stat.version)), ...(count?.checks ?? [])];
   if (hasNewRate) ops.push(deleteOp(layout.rate), createOp(layout.rate));
-  if (limits.perKey?.ordered !== was.perKey?.ordered) ops.push(writeOp(layout.seats, 'unordered'));
+  if (limits.perKey?.ordered !== was.perKey?.ordered) ops.push(writeOp(layout.permits, 'unordered'));
   const outcome = await tryTransaction(client, ops, { signal });
   if (outcome.kind === 'refused') {
     // A full quota has no room for the count. A new burst is better than a rate that can't be lowered.

@@ -21,7 +21,7 @@ export async function findInnerQueue(
   const named = new Map<string, (data: Buffer) => unknown>([
     [layout.jobs, decodeRecord],
     [layout.keys, (data) => /^-?\d+$/.test(data.toString())],
-    [layout.seats, (data) => data.indexOf('{"seats":') === 0],
+    [layout.permits, (data) => data.indexOf('{"seats":') === 0],
     [layout.schedules, decodeSchedule],
   ]);
   const isQueue = async (path: string, children: readonly string[]): Promise<boolean> => {

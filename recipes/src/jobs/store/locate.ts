@@ -1,6 +1,6 @@
 /** Finds a job by its id: its record, and the ticket or claim that says what state it is in. */
 import type { Reader } from '../../requests/reader.ts';
-import type { JobLayout, Shelf } from './layout.ts';
+import type { JobLayout, TicketState } from './layout.ts';
 import { decodeRecord, type JobRecord } from './record.ts';
 import { readPrefixed, type Ticket } from './ticket.ts';
 
@@ -13,7 +13,7 @@ export interface Claim {
 
 /** Where a job's ticket is. */
 export interface TicketPlace {
-  readonly shelf: Shelf;
+  readonly state: TicketState;
   readonly path: string;
 }
 
@@ -53,7 +53,7 @@ export class Locator {
         return missed.found;
       const record = decodeRecord(znode.data);
       const place = record && (await this.#placeOf(record));
-      const mayRun = place === undefined || place.shelf === 'blocked';
+      const mayRun = place === undefined || place.state === 'blocked';
       const claim = mayRun ? (await this.claims()).get(id) : undefined;
       const found = { version, record, place, claim };
       if (place !== undefined || record === undefined || claim?.ticket.name === record.ticket.name) return found;
@@ -94,7 +94,7 @@ export class Locator {
   #placesOf({ ticket, end }: JobRecord): TicketPlace[] {
     const layout = this.#layout;
     return end
-      ? [{ shelf: end.state, path: layout.endedTicketOf(ticket, end) }]
-      : (['blocked', 'delayed', 'waiting'] as const).map((shelf) => ({ shelf, path: layout.ticketOf(shelf, ticket) }));
+      ? [{ state: end.state, path: layout.endedTicketOf(ticket, end) }]
+      : (['blocked', 'delayed', 'waiting'] as const).map((state) => ({ state, path: layout.ticketOf(state, ticket) }));
   }
 }

@@ -39,7 +39,7 @@ export interface KeyLimits {
   readonly fair?: boolean | undefined;
   /**
    * `false` suits keys that are tenants: a job that is delayed, or pauses between attempts, takes no place and holds up no
-   * other job. It joins the line of its key when it is due.
+   * other job. It goes behind the other jobs of its key when it is due.
    *
    * Delayed jobs from before you set it show as `waiting` until the earlier jobs of their key have ended. Once it was set, a
    * worker needs one more read for each job without a key, even after you remove it.

@@ -22,7 +22,7 @@ export interface Ticket {
   readonly dueAt: number;
   /**
    * Whether `dueAt` is the job's own time: its delay, pause or tick. Without it, `dueAt` orders the job, or says when a
-   * parked one comes back (`key-seats.ts`).
+   * throttled one comes back (`key-permits.ts`).
    */
   readonly isDelayed: boolean;
   /** The attempts that have ended. */
@@ -92,7 +92,7 @@ export const timeOf = (timedName: string): number => fromBase36(timedName.slice(
 export const readPrefixed = (name: string): Ticket | undefined => readTicket(name.slice(name.indexOf('-') + 1));
 
 /** For a name among the delayed tickets: whether only a limit of its key holds the job back. It is quick, for long lists. */
-export const isParked = (timedName: string): boolean => timedName[DELAYED_AT] === '0';
+export const isThrottled = (timedName: string): boolean => timedName[DELAYED_AT] === '0';
 
 /** Consecutive jobs of a producer go to consecutive folders, which fills them evenly. */
 export const folderNumberOf = ({ serial }: Ticket, folders: number): number => fromBase36(serial.slice(12)) % folders;

@@ -9,7 +9,7 @@
 import type { CuratorFramework, MultiReadOperation, ZnodeData } from 'zookeeper-client-ts';
 import { internalsOf } from 'zookeeper-client-ts/internal';
 import { frameLimitsOf, toBatches } from '../../requests/batches.ts';
-import { mayReadTogether, tryReadTogether } from '../../requests/reader.ts';
+import { mayMultiRead, tryMultiRead } from '../../requests/reader.ts';
 import { pause } from '../../waiting/pause.ts';
 import type { ItemLock } from './item-lock.ts';
 
@@ -74,7 +74,7 @@ export class LockReads {
     const wanted = this.#wanted;
     this.#wanted = [];
     const itemBytes = this.#itemBytes;
-    if (!mayReadTogether(this.#client, wanted.length) || itemBytes === undefined) {
+    if (!mayMultiRead(this.#client, wanted.length) || itemBytes === undefined) {
       for (const { lock, resolve } of wanted) resolve(this.alone(lock));
       return;
     }
@@ -90,7 +90,7 @@ export class LockReads {
 
   /** Never rejects. */
   async #readJoined(wanted: readonly Wanted[]): Promise<void> {
-    const results = (await tryReadTogether(this.#client, wanted.flatMap(readsOf))) ?? [];
+    const results = (await tryMultiRead(this.#client, wanted.flatMap(readsOf))) ?? [];
     // The reply may have been too large.
     if (results.length === 0) this.#noteSize((2 * REPLY_BYTES) / wanted.length);
     for (const [index, { lock, resolve }] of wanted.entries()) {

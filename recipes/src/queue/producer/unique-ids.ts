@@ -78,7 +78,7 @@ export class UniqueIds {
     try {
       if (this.#pauseMs > 0) await pause(this.#client.clock, this.#pauseMs);
       this.#pauseMs = 0;
-      await this.#contest.attempt(async (hasTurn) => store(await this.#look(names, hasTurn)), signal);
+      await this.#contest.attempt(async (hasRightOfWay) => store(await this.#look(names, hasRightOfWay)), signal);
     } catch (error) {
       if (error !== GIVEN_UP) throw error;
     } finally {
@@ -91,7 +91,7 @@ export class UniqueIds {
     this.#wanted?.abort(GIVEN_UP);
   }
 
-  async #look(names: readonly string[], hasTurn: boolean): Promise<KnownIds> {
+  async #look(names: readonly string[], hasRightOfWay: boolean): Promise<KnownIds> {
     const client = this.#client;
     this.#lookedAt = client.clock.now();
     this.#view ??= QueueView.enter(client, { path: this.#path, order: bySequence }, this.#user);
@@ -99,7 +99,7 @@ export class UniqueIds {
     const view = this.#view;
     // Without the sync, we might still see an item that was acknowledged through another server.
     await client.sync(this.#path);
-    const { version, czxid } = await this.#version(hasTurn);
+    const { version, czxid } = await this.#version(hasRightOfWay);
     // Update the view after reading the version, so that it has all items stored up to that version.
     await view.catchUp();
     const itemsOf = (name: string) => view.items.withLabel(name.slice(ITEM_PREFIX.length));
@@ -144,7 +144,7 @@ export class UniqueIds {
     return ids;
   }
 
-  async #version(hasTurn: boolean): Promise<Stat> {
+  async #version(hasRightOfWay: boolean): Promise<Stat> {
     for (;;) {
       const stat = await this.#client.checkExists(this.#versionPath);
       if (stat?.dataLength) {
@@ -153,7 +153,7 @@ export class UniqueIds {
           path,
         });
       }
-      if (stat?.numChildren && !hasTurn) throw new GateClosed();
+      if (stat?.numChildren && !hasRightOfWay) throw new GateClosed();
       if (stat !== undefined) return stat;
       await createQueuePath(this.#client, this.#versionPath, this.#keepPaths);
     }

@@ -1,7 +1,7 @@
 /**
  * A job queue with limits, stored schedules, cancels, dead letters and events, among producers and workers that are frozen,
  * killed and cut off, over a server that restarts. Each checker in this folder lists its checks at the top. J-LEAK: when
- * the faults are over, the queue drains long before a parked job would come back by itself, and leaves no seat or message.
+ * the faults are over, the queue drains long before a throttled job would come back by itself, and leaves no permit or message.
  */
 
 import { it } from 'vitest';

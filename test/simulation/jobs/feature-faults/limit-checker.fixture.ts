@@ -4,14 +4,14 @@
  * - J-SLOTS: no claim is made in a paused queue, or beyond its concurrency.
  * - J-KEY: no claim is made beyond the concurrency of its key. A job that has started under a higher limit keeps that.
  * - J-ORDER: the jobs of a key first start in the order in which they joined its line.
- * - J-SEATS: the seats list exactly the jobs that name them, and a job is parked only while the seats are taken. Only
+ * - J-SEATS: the permits list exactly the jobs that name them, and a job is throttled only while the permits are taken. Only
  *   a tenant's job may be detached, and it starts anew in its line.
  */
 import type { RecipeWorld } from '../../recipe-faults/recipe-world.fixture.ts';
 import { type Claim, EXTENSION, type QueueTree, type Step, type StoredJob } from './queue-tree.fixture.ts';
 
-/** No rate of the scenario parks a job nearly so long, and a lack of seats does so much longer. */
-const PARKED_MS_MIN = 100_000;
+/** No rate of the scenario throttles a job nearly so long, and a lack of permits does so much longer. */
+const THROTTLED_MS_MIN = 100_000;
 
 export class LimitChecker {
   readonly #run: RecipeWorld;
@@ -20,8 +20,8 @@ export class LimitChecker {
   readonly #joinedAt = new Map<string, bigint>();
   /** By serial: the key's limit at the job's first start. */
   readonly #startedUnder = new Map<string, number>();
-  /** By serial: the limit under which the job was parked. */
-  readonly #parkedUnder = new Map<string, number>();
+  /** By serial: the limit under which the job was throttled. */
+  readonly #throttledUnder = new Map<string, number>();
   /** The serials of the jobs that were unfinished while keys were tenants. */
   readonly #ofTenants = new Set<string>();
 
@@ -38,7 +38,7 @@ export class LimitChecker {
       this.#noteLines(step, unfinished);
       if (started.length > 0) this.#checkSlots(step);
       for (const claim of started) this.#checkKey(claim, step, unfinished);
-      this.#checkSeats(step, unfinished);
+      this.#checkPermits(step, unfinished);
     });
   }
 
@@ -89,11 +89,11 @@ export class LimitChecker {
     }
   }
 
-  #checkSeats({ after }: Step, unfinished: readonly StoredJob[]): void {
+  #checkPermits({ after }: Step, unfinished: readonly StoredJob[]): void {
     const run = this.#run;
     const tree = this.#tree;
-    const seatsOf = (key: string) => tree.seatsOf(key);
-    const listed = run.childrenOf(`${EXTENSION}/seats`).flatMap((key) => seatsOf(key).map((id) => `${key}/${id}`));
+    const permitsOf = (key: string) => tree.permitsOf(key);
+    const listed = run.childrenOf(`${EXTENSION}/seats`).flatMap((key) => permitsOf(key).map((id) => `${key}/${id}`));
     const mayBeDetached = (job: StoredJob) =>
       this.#ofTenants.has(job.ticket.serial) &&
       !job.end &&
@@ -106,13 +106,13 @@ export class LimitChecker {
     const now = run.serverTime;
     for (const job of unfinished) {
       const { ticket, key = '', value } = job;
-      if (ticket.isDelayed || ticket.dueAt < now + PARKED_MS_MIN || tree.shelfOf(job) !== 'delayed') {
-        if (this.#parkedUnder.delete(ticket.serial)) run.mark('back from parking');
+      if (ticket.isDelayed || ticket.dueAt < now + THROTTLED_MS_MIN || tree.ticketStateOf(job) !== 'delayed') {
+        if (this.#throttledUnder.delete(ticket.serial)) run.mark('back from parking');
         continue;
       }
-      const limit = this.#parkedUnder.get(ticket.serial) ?? after.limits.perKey?.concurrency ?? 1;
-      this.#parkedUnder.set(ticket.serial, limit);
-      if (seatsOf(key).length < limit) run.violation(`J-SEATS: ${value} is parked, and ${key} has a free seat`);
+      const limit = this.#throttledUnder.get(ticket.serial) ?? after.limits.perKey?.concurrency ?? 1;
+      this.#throttledUnder.set(ticket.serial, limit);
+      if (permitsOf(key).length < limit) run.violation(`J-SEATS: ${value} is parked, and ${key} has a free seat`);
     }
   }
 }

@@ -132,9 +132,9 @@ class Programs {
   describe(): string {
     const tree = this.#tree;
     const toLine = (job: StoredJob) =>
-      `${job.ticket.name} of ${job.key}: ${tree.shelfOf(job) ?? 'running'}, due in ${job.ticket.dueAt - this.#run.serverTime} ms`;
-    const seats = this.leftovers.map((name) => `${name} ${tree.text(`${EXTENSION}/${name}`)}`);
-    return [tree.text(`${EXTENSION}/settings`), ...seats, ...tree.unfinished.map(toLine)].join('\n');
+      `${job.ticket.name} of ${job.key}: ${tree.ticketStateOf(job) ?? 'running'}, due in ${job.ticket.dueAt - this.#run.serverTime} ms`;
+    const permits = this.leftovers.map((name) => `${name} ${tree.text(`${EXTENSION}/${name}`)}`);
+    return [tree.text(`${EXTENSION}/settings`), ...permits, ...tree.unfinished.map(toLine)].join('\n');
   }
 
   async play(actor: Actor): Promise<void> {
@@ -337,7 +337,7 @@ class Programs {
     const job = isRunning ? oneOf(actor, claims).job : oneOf<StoredJob | undefined>(actor, [...jobs.values()]);
     if (job === undefined) return;
     const { id } = job.ticket;
-    const state = job.end?.state ?? tree.shelfOf(job) ?? 'running';
+    const state = job.end?.state ?? tree.ticketStateOf(job) ?? 'running';
     const method = oneOf(actor, ['cancel', 'cancel', 'remove', 'retry', 'promote', 'add'] as const);
     const isNamed = /^id\d$/.test(id);
     if (method === 'add') return isNamed ? await this.#add(actor, queue, [id]) : undefined;

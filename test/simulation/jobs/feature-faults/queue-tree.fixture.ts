@@ -90,21 +90,21 @@ export class QueueTree {
     return JSON.parse(this.text(path)?.split('\n')[0] || '{}');
   }
 
-  seatsOf(key: string): string[] {
+  permitsOf(key: string): string[] {
     return this.header<{ seats?: string[] }>(`${EXTENSION}/seats/${key}`).seats ?? [];
   }
 
-  /** Whether the job has neither a seat nor a place in the line of its key. */
+  /** Whether the job has neither a permit nor a place in the FIFO of its key. */
   isDetached({ seat, ticket }: StoredJob): boolean {
-    return seat !== undefined && !this.seatsOf(seat).includes(ticket.id);
+    return seat !== undefined && !this.permitsOf(seat).includes(ticket.id);
   }
 
   /** The folder in which a job that has not ended has its ticket. */
-  shelfOf({ ticket }: StoredJob): string | undefined {
+  ticketStateOf({ ticket }: StoredJob): string | undefined {
     const run = this.#run;
     const has = (folder: string) => run.childrenOf(folder).some((name) => name.endsWith(ticket.name));
-    return ['waiting', 'delayed', 'blocked'].find((shelf) =>
-      run.childrenOf(`${QUEUE}/${shelf}`).some((number) => has(`${QUEUE}/${shelf}/${number}`)),
+    return ['waiting', 'delayed', 'blocked'].find((state) =>
+      run.childrenOf(`${QUEUE}/${state}`).some((number) => has(`${QUEUE}/${state}/${number}`)),
     );
   }
 

@@ -24,7 +24,7 @@ it.each(['join', 'replace'] as const)('a cancelled run stores nothing after an a
   expect(errors).toEqual([]);
 });
 
-it('a job waits for the seated jobs of its key after their limit was lifted', async () => {
+it('a job waits for the jobs with permits of its key after their limit was lifted', async () => {
   const { run, jobs, others, sleep } = await withJobs();
   const started: string[] = [];
   const add = (data: string) => run.performElsewhere(() => others.add(data, { key: 'K' }));

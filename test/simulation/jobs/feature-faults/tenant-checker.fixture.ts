@@ -1,5 +1,5 @@
 /**
- * J-TENANT: where keys are tenants, a job that is not due holds neither its key nor a seat. A run that has started under that
+ * J-TENANT: where keys are tenants, a job that is not due holds neither its key nor a permit. A run that has started under that
  * rule lets go in the transaction that ends it. Any other job does so as soon as a worker is there. With J-SEATS and the wait for
  * each start, no due job then waits beside a free place.
  */
@@ -12,7 +12,7 @@ export function checkTenants(run: RecipeWorld, tree: QueueTree): void {
   /** The tickets of the jobs that hold something, and should not. */
   let holding = new Set<string>();
   const holds = (job: StoredJob) =>
-    job.key !== undefined && job.ticket.isDelayed && !tree.isDetached(job) && tree.shelfOf(job) === 'delayed';
+    job.key !== undefined && job.ticket.isDelayed && !tree.isDetached(job) && tree.ticketStateOf(job) === 'delayed';
   tree.afterEachStep(({ before, after, started, written }) => {
     const hasTenants = after.limits.perKey?.ordered === false;
     if (hasTenants) for (const { name } of started) claims.add(name);

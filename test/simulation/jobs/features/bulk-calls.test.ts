@@ -53,11 +53,11 @@ describe('removeAll', () => {
     await add('delayed in the line', 'ok', { key: 'k', delayMs: 600_000 });
     await add('waiting in the line', 'ok', { key: 'k', delayMs: 1 });
     await add('delayed with the key', 'ok', { key: 'other', delayMs: 600_000 });
-    const parked = await info('waiting for the limit');
-    expect(parked).toMatchObject({ state: 'waiting', dueAt: parked?.addedAt });
+    const throttled = await info('waiting for the limit');
+    expect(throttled).toMatchObject({ state: 'waiting', dueAt: throttled?.addedAt });
     expect(await ask((queue) => queue.promote('waiting for the limit'))).toBe(false);
     const listed = await ask((queue) => queue.getJobs(state));
-    expect(listed.some(({ id }) => id === parked?.id)).toBe(state === 'waiting');
+    expect(listed.some(({ id }) => id === throttled?.id)).toBe(state === 'waiting');
     const found = await ask((queue) => queue.getJobs(state, { where: (job) => job.state === state }));
     expect(found.map(({ id }) => id).sort()).toEqual(run.childrenAt('/jobs/jobs').filter((id) => id.startsWith(state)));
     const others = run.childrenAt('/jobs/jobs').filter((id) => !id.startsWith(state));

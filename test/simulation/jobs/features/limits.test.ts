@@ -168,7 +168,7 @@ describe('the limits for a key', () => {
     expect([runs[0]?.job.key, (await info('a1'))?.key, (await info('a2'))?.key]).toEqual(['a', 'a', 'a']);
   });
 
-  it('free a seat by every way in which its job ends', async () => {
+  it('free a permit by every way in which its job ends', async () => {
     const world = await withLimits({ perKey: { concurrency: 2 } });
     const { run, serve, serveElsewhere, add, ask, inRun, finish, fail, stateOf } = world;
     const kill = await serveElsewhere();
@@ -209,7 +209,7 @@ describe('the limits for a key', () => {
     expect([run.childrenAt(`${EXTRAS}/seats`), run.childrenAt('/jobs/keys')]).toEqual([[], []]);
   });
 
-  it('keep the seat of a job that pauses', async () => {
+  it('keep the permit of a job that pauses', async () => {
     const { run, serve, addEach, fail, started } = await withLimits({ perKey: { concurrency: 2 } });
     await serve({ concurrency: 5 });
     await addEach(numbers(3), 'hold', { key: 'k' });

@@ -98,7 +98,7 @@ it("a tenant's reminders that come due together stand before no other job", asyn
   await add('running', 'hold');
   await addEach(numbers(20), 'ok', { ...KEY, delayMs: 500 });
   await run.runFor(500);
-  expect(['waiting', 'blocked'].map((shelf) => run.childrenAt(`/jobs/${shelf}/0`).length)).toEqual([1, 19]);
+  expect(['waiting', 'blocked'].map((state) => run.childrenAt(`/jobs/${state}/0`).length)).toEqual([1, 19]);
 });
 
 it('removeAll misses no job that joins its line meanwhile', async () => {

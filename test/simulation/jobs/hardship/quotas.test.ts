@@ -131,13 +131,13 @@ class Quota {
   #lacksBytesForFollowUps(max: number): boolean {
     const { run, service } = this;
     if (this.#limit !== 'bytes' || !run.isServing) return false;
-    const namesOn = (shelf: string) =>
-      run.childrenOf(`${QUEUE}/${shelf}`).flatMap((number) => run.childrenOf(`${QUEUE}/${shelf}/${number}`));
-    const blocked = new Set(namesOn('blocked'));
+    const namesIn = (state: string) =>
+      run.childrenOf(`${QUEUE}/${state}`).flatMap((number) => run.childrenOf(`${QUEUE}/${state}/${number}`));
+    const blocked = new Set(namesIn('blocked'));
     const others = service.checker.stored.filter(({ ticket }) => !blocked.has(ticket));
     return (
       run.server.database.tree.usageOf(QUEUE).bytes + RECORD_BYTES > max &&
-      namesOn('waiting').length + namesOn('delayed').length === 0 &&
+      namesIn('waiting').length + namesIn('delayed').length === 0 &&
       others.length > 0 &&
       others.every(({ value, hasEnded }) => !hasEnded && this.#hasFollowUp(value))
     );

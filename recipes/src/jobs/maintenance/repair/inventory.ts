@@ -8,7 +8,7 @@ import { getOrCreate } from 'zookeeper-client-ts/internal';
 import { fromZnodeName } from '../../../children/znode-names.ts';
 import { toGroups } from '../../../requests/batches.ts';
 import type { Reader } from '../../../requests/reader.ts';
-import type { JobLayout, Shelf } from '../../store/layout.ts';
+import type { JobLayout, TicketState } from '../../store/layout.ts';
 import { filledFolders, firstToList, NAME_BYTES } from '../../store/listing.ts';
 import { Locator } from '../../store/locate.ts';
 import { decodeRecord } from '../../store/record.ts';
@@ -16,7 +16,7 @@ import { readPrefixed, readTicket, type Ticket } from '../../store/ticket.ts';
 
 /** A ticket or a claim. */
 export interface Seen {
-  readonly shelf: Shelf | 'running';
+  readonly state: TicketState | 'running';
   readonly path: string;
   readonly ticket: Ticket;
 }
@@ -63,9 +63,9 @@ export async function takeInventory(reader: Reader, layout: JobLayout): Promise<
   }
   const locator = new Locator(reader, layout);
   await inSlices(suspects, async (seen) => {
-    const job = seen.shelf === 'running' ? undefined : await unlessHidden(locator.find(seen.ticket.id));
+    const job = seen.state === 'running' ? undefined : await unlessHidden(locator.find(seen.ticket.id));
     const isOwn = job?.place?.path === seen.path;
-    // It may be in no line, until the run that it has replaced ends.
+    // It may be in no FIFO, until the run that it has replaced ends.
     if (isOwn && job?.claim !== undefined && job.claim.ticket.key !== seen.ticket.key) return;
     const waitsForNothing = isOwn && job?.claim === undefined && isAstray(seen);
     // A damaged record is the worker's business, and a ticket that has moved is no longer there to be deleted.
@@ -76,7 +76,7 @@ export async function takeInventory(reader: Reader, layout: JobLayout): Promise<
   });
   await inSlices(unseen, async (id) => {
     const { record, place, claim } = (await unlessHidden(locator.find(id))) ?? {};
-    if (claim !== undefined) sound.push({ shelf: 'running', ...claim });
+    if (claim !== undefined) sound.push({ state: 'running', ...claim });
     else if (record !== undefined && place !== undefined) sound.push({ ...place, ticket: record.ticket });
     else if (record !== undefined) {
       const { key } = record.ticket;
@@ -84,9 +84,9 @@ export async function takeInventory(reader: Reader, layout: JobLayout): Promise<
     }
   });
   for (const seen of sound) {
-    const { shelf, ticket } = seen;
-    if (ticket.key === undefined || shelf === 'done' || shelf === 'failed') continue;
-    if (shelf === 'blocked') keyOf(ticket.key).blocked.push(seen);
+    const { state, ticket } = seen;
+    if (ticket.key === undefined || state === 'done' || state === 'failed') continue;
+    if (state === 'blocked') keyOf(ticket.key).blocked.push(seen);
     else keyOf(ticket.key).holder = seen;
   }
   return found;
@@ -101,17 +101,17 @@ export const isWhole = ({ orphans, strays, keys }: Inventory): boolean =>
   );
 
 /** Without a key, only a run that it has replaced can block a job. */
-const isAstray = ({ shelf, ticket }: Seen): boolean => shelf === 'blocked' && ticket.key === undefined;
+const isAstray = ({ state, ticket }: Seen): boolean => state === 'blocked' && ticket.key === undefined;
 
 async function* listAll(reader: Reader, layout: JobLayout): AsyncGenerator<Seen> {
-  for (const shelf of ORDER) {
-    const filled = await filledFolders(reader, shelf === 'running' ? [layout.running] : layout.foldersOf(shelf));
-    const read = shelf === 'waiting' || shelf === 'blocked' ? readTicket : readPrefixed;
+  for (const state of ORDER) {
+    const filled = await filledFolders(reader, state === 'running' ? [layout.running] : layout.foldersOf(state));
+    const read = state === 'waiting' || state === 'blocked' ? readTicket : readPrefixed;
     while (filled.length > 0) {
       const listing = filled.splice(0, firstToList(filled).length).map(async ({ folder, size }) =>
         (await reader.children(folder, size * NAME_BYTES)).flatMap((name) => {
           const ticket = read(name);
-          return ticket === undefined ? [] : { shelf, path: `${folder}/${name}`, ticket };
+          return ticket === undefined ? [] : { state, path: `${folder}/${name}`, ticket };
         }),
       );
       for (const list of await Promise.all(listing)) yield* list;
@@ -119,7 +119,7 @@ async function* listAll(reader: Reader, layout: JobLayout): AsyncGenerator<Seen>
   }
 }
 
-/** When the job joined the line of its key, and its record's version. Undefined if the ticket is no longer its own. */
+/** When the job joined the FIFO of its key, and its record's version. Undefined if the ticket is no longer its own. */
 export async function readJoining(reader: Reader, layout: JobLayout, ticket: Ticket): Promise<Stat | undefined> {
   const znode = await unlessHidden(reader.data(layout.recordOf(ticket.id), (ticket.kib + 1) * 1024));
   return znode && decodeRecord(znode.data)?.ticket.name === ticket.name ? znode.stat : undefined;

@@ -1,4 +1,4 @@
-/** Every writer gets a turn, however quick the others are. */
+/** Every writer gets the right of way, however quick the others are. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { type RequestMessage, RetryNTimes } from 'zookeeper-client-ts';
@@ -7,7 +7,7 @@ import { requestRun } from '../../../recipes/src/schedule/controls.ts';
 import { statePathOf } from '../../../recipes/src/schedule/schedule-znodes.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { messagesOf } from '../../support/recipes/queue.fixture.ts';
-import { Count, PATH, places, update, type Writer, withoutTurns } from './turns.fixture.ts';
+import { Count, PATH, places, update, type Writer, withoutRightOfWay } from './places.fixture.ts';
 import { FAR_MS, start } from './writers.fixture.ts';
 
 const GATE = `${PATH}/_c_00000000-0000-0000-0000-000000000000-write`;
@@ -22,7 +22,7 @@ it('every file that meets version conflicts is in the list, with a test or a rea
     .map((file) => file.replaceAll('\\', '/'))
     .filter((file) => /(?<!\.test|\.fixture)\.ts$/.test(file))
     .filter((file) => /'BAD_VERSION'|\/contest\.ts'/.test(readFileSync(new URL(file, root), 'utf8')));
-  const listed = [...rows.map(({ file }) => file), ...Object.keys(withoutTurns)];
+  const listed = [...rows.map(({ file }) => file), ...Object.keys(withoutRightOfWay)];
   expect(files.filter((file) => !listed.some((start) => file.startsWith(start)))).toEqual([]);
   expect(listed.filter((start) => !files.some((file) => file.startsWith(start)))).toEqual([]);
 });
@@ -61,7 +61,7 @@ describe('a far client gets through', () => {
 });
 
 it(
-  'thirty clients at different distances all get their turns',
+  'thirty clients at different distances all get the right of way',
   { tags: ['long'] },
   async () => {
     const run = await start();
@@ -76,7 +76,7 @@ it(
   60_000,
 );
 
-it('a delete gets through a line that never empties', { tags: ['long'], timeout: 60_000 }, async () => {
+it('a delete gets through a queue that never empties', { tags: ['long'], timeout: 60_000 }, async () => {
   const run = await start();
   const { writer, rival = writer } = places["a model's delete"];
   const all = [];
@@ -112,9 +112,9 @@ it('runNow ends beside a near client that never pauses', async () => {
   await near.stop();
 });
 
-describe('a turn', () => {
+describe('the right of way', () => {
   /** A far client has just closed the gate. */
-  async function inTurn(rival = update) {
+  async function withRightOfWay(rival = update) {
     const run = await start();
     const [far, near] = [await run.join(FAR_MS), await run.keepWriting(rival)];
     const wanted = new AbortController();
@@ -125,7 +125,7 @@ describe('a turn', () => {
   }
 
   it.each(['freeze', 'kill'] as const)('holds nobody up for long after a %s', { tags: ['long'] }, async (fault) => {
-    const { world, far, near, marksLeft } = await inTurn();
+    const { world, far, near, marksLeft } = await withRightOfWay();
     world[fault](far.process);
     await world.runFor(3000);
     await near.stop();
@@ -134,7 +134,7 @@ describe('a turn', () => {
   });
 
   it('ends with the signal of its call', { tags: ['long'] }, async () => {
-    const { far, near, wanted, updated, marksLeft } = await inTurn();
+    const { far, near, wanted, updated, marksLeft } = await withRightOfWay();
     await far.perform(async () => wanted.abort(new Error('enough')));
     await expect(far.perform(() => updated)).rejects.toThrow('enough');
     await near.stop();
@@ -142,8 +142,10 @@ describe('a turn', () => {
     expect(await marksLeft()).toEqual([]);
   });
 
-  it('that is lost to a writer who knows no line lets the others go on', { tags: ['long'] }, async () => {
-    const { world, near, far, updated, keepWriting } = await inTurn(async (client) => () => Count.at(client).set(0));
+  it('that is lost to a writer who knows no queue lets the others go on', { tags: ['long'] }, async () => {
+    const { world, near, far, updated, keepWriting } = await withRightOfWay(
+      async (client) => () => Count.at(client).set(0),
+    );
     const stranger = await keepWriting(async (client) => () => client.setData(PATH, '0'));
     await world.runFor(5000);
     expect(near.slowestMs).toBeLessThan(1000);

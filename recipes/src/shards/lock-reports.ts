@@ -1,15 +1,15 @@
 /**
- * Reads the claims of all instances, and stores this one's. A claim lists the keys in whose lines an instance stands.
- * It spares each instance a watch on the lock of every key.
+ * Reads the lock reports of all instances, and stores this one's. A report lists the keys in whose lines an instance
+ * stands. It spares each instance a watch on the lock of every key.
  *
  * What must always hold:
- * - A claim is stored before its member, and deleted after it. So a member without a claim is one that stores none.
- * - A claim that the server won't let us replace is deleted. The others then go by the plan.
+ * - A report is stored before its member, and deleted after it. So a member without a report is one that stores none.
+ * - A report that the server won't let us replace is deleted. The others then go by the plan.
  */
 
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { describeFailure, internalsOf, isRefused, isTransient, readFailure } from 'zookeeper-client-ts/internal';
-import { claimsPathOf, fromClaimLabel, type LockReport, toClaimLabel, toKeyList } from './layout.ts';
+import { fromReportLabel, type LockReport, reportsPathOf, toKeyList, toReportLabel } from './layout.ts';
 import { type FolderOptions, ListFolder } from './list-folder.ts';
 
 const NO_KEYS = toKeyList([]);
@@ -25,7 +25,7 @@ export class LockReports {
   #state: 'used' | 'refused' | 'retried' = 'used';
 
   constructor(client: CuratorFramework, path: string, options: FolderOptions) {
-    this.folder = new ListFolder(client, claimsPathOf(path), options);
+    this.folder = new ListFolder(client, reportsPathOf(path), options);
     this.#client = client;
     this.#path = path;
     this.#options = options;
@@ -40,16 +40,16 @@ export class LockReports {
       if (!isWhole) this.#options.onChange();
       this.#all = new Map();
       for (const { uuid, list, id } of listed)
-        this.#all.set(uuid, { ...fromClaimLabel(id), keys: lists.get(list) ?? before.get(uuid)?.keys ?? NO_KEYS });
+        this.#all.set(uuid, { ...fromReportLabel(id), keys: lists.get(list) ?? before.get(uuid)?.keys ?? NO_KEYS });
     });
     return [...before.keys()].every((uuid) => this.#all.has(uuid)) ? this.#all : undefined;
   }
 
-  publish(claim: LockReport): Promise<void> {
-    this.#own = claim.keys;
+  publish(report: LockReport): Promise<void> {
+    this.#own = report.keys;
     return this.#unlessRefused(async () => {
-      if (this.folder.shows(claim.keys, toClaimLabel(claim))) return;
-      await this.folder.publish(claim.keys, toClaimLabel(claim));
+      if (this.folder.shows(report.keys, toReportLabel(report))) return;
+      await this.folder.publish(report.keys, toReportLabel(report));
       this.#options.onChange();
     });
   }
@@ -65,7 +65,7 @@ export class LockReports {
     return [];
   }
 
-  /** An ACL, a schema or a quota may have no room for claims. The keys get owners all the same. */
+  /** An ACL, a schema or a quota may have no room for reports. The keys get owners all the same. */
   async #unlessRefused(send: () => Promise<void>): Promise<void> {
     try {
       if (this.#state !== 'refused') await send();

@@ -1,15 +1,15 @@
 /**
- * Lets idle workers doze while jobs go by. One worker that follows all partitions, the lookout, vouches that no ticket
- * waits. The others then follow only a few partitions, so a job costs the same however many workers are idle.
+ * Lets idle workers be passive while jobs go by. One worker, the monitor, follows all partitions and vouches that no
+ * ticket waits. Passive workers follow only a few partitions, so a job costs the same however many workers are idle.
  *
  *     <path>/lookout      ephemeral and empty; each write renews the promise
  *
- * - The lookout deletes the znode when a ticket stays, for whatever reason. That wakes all dozers at once.
- * - A frozen lookout can't do that. So each dozer reads the znode at intervals, and wakes if it was not renewed.
- * - The lookout also leaves when no jobs arrive. Following all partitions is then free, and nobody reads or writes.
+ * - The monitor deletes the znode when a ticket stays, for whatever reason. That wakes all passive workers.
+ * - A frozen monitor can't do that. So each passive worker polls the znode, and wakes if it was not renewed.
+ * - The monitor also leaves when no jobs arrive. Following all partitions is then free, and nobody reads or writes.
  *
  * What must always hold: the znode is written only by a worker that follows all partitions and sees no ticket stay. A
- * dozer relies on nothing else that another worker does. Without the znode, no worker dozes.
+ * passive worker relies on nothing else that another worker does. Without the znode, no worker is passive.
  */
 import { type CuratorFramework, hasCode, type Stat, type TransactionOp, type Zxid } from 'zookeeper-client-ts';
 import { counterAfter, tryTransaction } from 'zookeeper-client-ts/internal';
@@ -22,60 +22,60 @@ export interface WorkerSituation {
   /** It follows all partitions, and no ticket has stayed. */
   readonly isClear: boolean;
   readonly hasRoom: boolean;
-  /** So many tickets must go by before dozing pays for its requests. */
+  /** So many tickets must go by before being passive pays for its requests. */
   readonly ticketsMin: number;
 }
 
 /** Times are by the monotonic clock. */
 type Role =
-  | { readonly kind: 'awake' }
-  | { readonly kind: 'dozer'; readonly since: number }
-  | { readonly kind: 'lookout'; readonly since: number; version: number; renewedAt: number };
+  | { readonly kind: 'active' }
+  | { readonly kind: 'passive'; readonly since: number }
+  | { readonly kind: 'monitor'; readonly since: number; version: number; renewedAt: number };
 
-/** The lookout checks the partitions so often. */
+/** The monitor checks the partitions so often. */
 const CHECK_MS = 100;
 const RENEW_MS = 250;
-/** A lookout that has not renewed for so long was held up. It leaves, because it may have events that it hasn't seen. */
+/** A monitor that has not renewed for so long was held up. It leaves, because it may have events that it hasn't seen. */
 const HELD_UP_MS = 500;
-/** A dozer notices a frozen lookout within two of these intervals. */
+/** A passive worker notices a frozen monitor within two of these intervals. */
 const READ_MS = 700;
 /** Without a ticket for so long, the queue is quiet. */
 const QUIET_MS = 3_000;
-/** A shorter doze has not paid. The next one waits for twice as many tickets, up to the limit. */
+/** Being passive for less time has not paid. The next try waits for twice as many tickets, up to the limit. */
 const SHORT_MS = 2_000;
 const PATIENCE_MAX = 16;
 
-export class Lookout {
+export class Monitor {
   readonly #client: CuratorFramework;
   readonly #path: string;
   readonly #watches: OneShotWatches;
-  #role: Role = { kind: 'awake' };
+  #role: Role = { kind: 'active' };
   /** The last write that we have seen, and when we first saw it. */
   #seen: { readonly zxid: Zxid | undefined; readonly at: number } = { zxid: undefined, at: 0 };
-  /** The tickets since the last try to doze, or since the queue was quiet. */
+  /** The tickets since the last try to become passive, or since the queue was quiet. */
   #tickets = 0;
   #ticketAt: number;
-  /** Until then the worker dozes without waiting for tickets: waking first would cost a deployment more than its jobs. */
+  /** Until then it is passive without waiting for tickets: waking first would cost a deployment more than its jobs. */
   #newUntil: number;
   /** Multiplies {@link WorkerSituation.ticketsMin}. */
   #patience = 1;
 
   constructor(client: CuratorFramework, layout: JobLayout, onStepDue: () => void) {
     this.#client = client;
-    this.#path = layout.lookout;
+    this.#path = layout.monitor;
     this.#ticketAt = client.clock.now();
     this.#newUntil = this.#ticketAt + QUIET_MS;
     this.#watches = new OneShotWatches(client, onStepDue);
   }
 
-  get isDozing(): boolean {
-    return this.#role.kind === 'dozer';
+  get isPassive(): boolean {
+    return this.#role.kind === 'passive';
   }
 
   /** When {@link step} must run again, by the monotonic clock. */
   get stepAt(): number {
-    if (this.#role.kind === 'awake') return Number.POSITIVE_INFINITY;
-    return this.isDozing ? this.#seen.at + READ_MS : this.#client.clock.now() + CHECK_MS;
+    if (this.#role.kind === 'active') return Number.POSITIVE_INFINITY;
+    return this.isPassive ? this.#seen.at + READ_MS : this.#client.clock.now() + CHECK_MS;
   }
 
   /** A worker that follows all partitions has seen a ticket arrive. */
@@ -85,37 +85,37 @@ export class Lookout {
     this.#tickets++;
   }
 
-  /** Whether the next {@link step} would try to doze. */
-  isDrowsy(ticketsMin: number): boolean {
-    if (this.#role.kind !== 'awake' || !Number.isFinite(ticketsMin)) return false;
+  /** Whether the next {@link step} would try to become passive. */
+  wantsPassive(ticketsMin: number): boolean {
+    if (this.#role.kind !== 'active' || !Number.isFinite(ticketsMin)) return false;
     return this.#tickets >= ticketsMin * this.#patience || this.#client.clock.now() < this.#newUntil;
   }
 
   async step(view: WorkerSituation): Promise<void> {
     const role = this.#role;
     switch (role.kind) {
-      case 'awake':
-        return this.isDrowsy(view.ticketsMin) ? await this.#tryToDoze(view) : undefined;
-      case 'dozer':
+      case 'active':
+        return this.wantsPassive(view.ticketsMin) ? await this.#tryToBePassive(view) : undefined;
+      case 'passive':
         if (this.#watches.has(this.#path) && this.#client.clock.now() < this.stepAt) return;
         return (await this.#isVouchedFor()) ? undefined : this.#wake(role.since);
-      case 'lookout':
+      case 'monitor':
         return await this.#keepWatch(role, view);
     }
   }
 
   close(): void {
     this.#watches.removeAll();
-    // If this fails, the dozers find the znode stale, and delete it.
-    if (this.#role.kind === 'lookout') this.#delete(this.#role.version).catch(() => undefined);
+    // If this fails, the passive workers find the znode stale, and delete it.
+    if (this.#role.kind === 'monitor') this.#delete(this.#role.version).catch(() => undefined);
   }
 
   get #isQuiet(): boolean {
     return this.#client.clock.now() - this.#ticketAt > QUIET_MS;
   }
 
-  /** Behind the lookout that there is. If there is none, a worker with room tries to become it. */
-  async #tryToDoze({ isClear, hasRoom }: WorkerSituation): Promise<void> {
+  /** Relies on the monitor that there is. If there is none, a worker with room tries to become it. */
+  async #tryToBePassive({ isClear, hasRoom }: WorkerSituation): Promise<void> {
     const since = this.#client.clock.now();
     const create = {
       kind: 'create',
@@ -125,12 +125,12 @@ export class Lookout {
       compressed: false,
     } as const;
     if (isClear && hasRoom && (await this.#write(create)))
-      this.#role = { kind: 'lookout', since, version: 0, renewedAt: since };
-    else if (await this.#isVouchedFor()) this.#role = { kind: 'dozer', since };
+      this.#role = { kind: 'monitor', since, version: 0, renewedAt: since };
+    else if (await this.#isVouchedFor()) this.#role = { kind: 'passive', since };
     else if (this.#tickets > 0) this.#wake(since);
   }
 
-  async #keepWatch(role: Extract<Role, { kind: 'lookout' }>, { isClear }: WorkerSituation): Promise<void> {
+  async #keepWatch(role: Extract<Role, { kind: 'monitor' }>, { isClear }: WorkerSituation): Promise<void> {
     const now = this.#client.clock.now();
     if (!isClear || this.#isQuiet || now > role.renewedAt + HELD_UP_MS) {
       this.#wake(role.since);
@@ -147,10 +147,10 @@ export class Lookout {
     this.#patience = hasPaid ? 1 : Math.min(2 * this.#patience, PATIENCE_MAX);
     this.#tickets = 0;
     this.#newUntil = Number.NEGATIVE_INFINITY;
-    this.#role = { kind: 'awake' };
+    this.#role = { kind: 'active' };
   }
 
-  /** Deletes a znode that is not renewed, which wakes the other dozers and makes room for a new lookout. */
+  /** Deletes a znode that is not renewed, which wakes the passive workers, and makes room for a new monitor. */
   async #isVouchedFor(): Promise<boolean> {
     const { clock } = this.#client;
     const askedAt = clock.now();
@@ -177,7 +177,7 @@ export class Lookout {
     return this.#write({ kind: 'delete', path: this.#path, version });
   }
 
-  /** False if the server refuses, as for an ACL, a quota, or a queue that was deleted. The worker then stays awake. */
+  /** False if the server refuses, as for an ACL, a quota, or a queue that was deleted. The worker then stays active. */
   async #write(op: TransactionOp): Promise<boolean> {
     return (await tryTransaction(this.#client, [op])).kind === 'applied';
   }

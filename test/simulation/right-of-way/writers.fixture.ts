@@ -3,7 +3,7 @@ import { CuratorFramework, RetryNTimes } from 'zookeeper-client-ts';
 import type { Process } from '../../../simulator/src/machine/process.ts';
 import { startServer } from '../../../simulator/src/machine/start-server.ts';
 import { World } from '../../support/simulator/world.ts';
-import { PATH, type Writer } from './turns.fixture.ts';
+import { PATH, type Writer } from './places.fixture.ts';
 
 export const [NEAR_MS, FAR_MS] = [3, 30];
 

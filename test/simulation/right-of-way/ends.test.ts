@@ -1,4 +1,4 @@
-/** A turn never outlasts its call. Each call that can take one is ended in each way, and must leave nothing in the line. */
+/** The right of way never outlasts its call. Each call that can take it is ended in each way, and must leave nothing. */
 import { describe, expect, it, vi } from 'vitest';
 import { type CuratorFramework, parentOf } from 'zookeeper-client-ts';
 import {
@@ -9,8 +9,8 @@ import {
   SharedCount,
   string,
 } from 'zookeeper-recipes-ts';
-import { lineOf } from '../../../recipes/src/value/line-names.ts';
-import { Count, PATH, places } from './turns.fixture.ts';
+import { writerQueueOf } from '../../../recipes/src/value/writer-queue.ts';
+import { Count, PATH, places } from './places.fixture.ts';
 import { FAR_MS, start } from './writers.fixture.ts';
 
 type Limit = { readonly signal: AbortSignal; readonly timeoutMs?: number };
@@ -19,7 +19,7 @@ type Call = (limit: Limit, change: (count: number) => number) => Promise<unknown
 interface Row {
   readonly file: string;
   readonly data: string | Buffer;
-  /** The znode with the line. */
+  /** The znode with the queue. */
   readonly path?: string;
   /** Whether the call runs a program's code, or compares with what the program has read. */
   readonly kind?: 'callback' | 'compare';
@@ -61,8 +61,8 @@ function readAnd<T>(read: (limit: Limit) => Promise<T>, write: (found: T, limit:
 }
 
 /**
- * `SharedCount` and `DistributedAtomicInteger` stand for the other classes of their files. A cached number takes no turn
- * itself: its callers share one call of `add`, which goes on without them.
+ * `SharedCount` and `DistributedAtomicInteger` stand for the other classes of their files. A cached number takes no
+ * right of way itself: its callers share one call of `add`, which goes on without them.
  */
 const ROWS: Record<string, Row> = {
   "a model's update": model((count) => (limit, change) => count.update(change, limit), CALLBACK),
@@ -109,12 +109,12 @@ const ARRIVAL_MS = 1.5 * FAR_MS;
 const TIMEOUT_MS = 12_000;
 
 /** A far client loses every race, until one of its calls has a ticket, or has closed the gate. */
-async function reach(moment: 'line' | 'turn', { data, path = PATH, meetsMark, open }: Row) {
+async function reach(moment: 'queue' | 'right of way', { data, path = PATH, meetsMark, open }: Row) {
   const run = await start(data);
   const { world, owner } = run;
   const far = await run.join(FAR_MS);
   const { calls, close } = await far.perform(() => open(far.client));
-  const [line, mark] = [lineOf(path), `${path}/_c_11111111-1111-1111-1111-111111111111-write`];
+  const [writers, mark] = [writerQueueOf(path), `${path}/_c_11111111-1111-1111-1111-111111111111-write`];
   await owner.perform(() => owner.client.ensurePath(meetsMark ? mark : path));
   let writes = 0;
   const rival = await run.keepWriting(
@@ -143,11 +143,11 @@ async function reach(moment: 'line' | 'turn', { data, path = PATH, meetsMark, op
   expect(held().map(parentOf)).toEqual([path]);
   await rival.stop();
   // Older tickets keep it waiting for longer than its time limit.
-  const older = [0, 0.5].map((random) => owner.client.op.create(`${path}/${line.ticket(0n, 10_000, random)}`));
-  if (moment === 'line') await owner.perform(() => owner.client.transaction(older));
+  const older = [0, 0.5].map((random) => owner.client.op.create(`${path}/${writers.ticket(0n, 10_000, random)}`));
+  if (moment === 'queue') await owner.perform(() => owner.client.transaction(older));
   if (meetsMark) await owner.perform(() => owner.client.delete(mark));
-  if (moment === 'line') await world.runFor(500);
-  else await world.runUntil(() => held().includes(line.gate), { withinMs: 1000 });
+  if (moment === 'queue') await world.runFor(500);
+  else await world.runUntil(() => held().includes(writers.gate), { withinMs: 1000 });
   expect(isOver()).toBe(false);
 
   async function expectEnd(withinMs = ARRIVAL_MS): Promise<unknown> {
@@ -159,22 +159,22 @@ async function reach(moment: 'line' | 'turn', { data, path = PATH, meetsMark, op
   return { ...run, far, wanted, change, close, callNext, expectEnd };
 }
 
-it('every file whose calls take turns has a row', () => {
+it('every file whose calls take the right of way has a row', () => {
   const filesOf = (rows: Record<string, { file: string }>) => new Set(Object.values(rows).map(({ file }) => file));
   expect(filesOf(ROWS)).toEqual(filesOf(places));
 });
 
-describe.each(Object.entries(ROWS))('%s leaves the line', { tags: ['long'] }, (_name, row) => {
+describe.each(Object.entries(ROWS))('%s leaves the queue', { tags: ['long'] }, (_name, row) => {
   const reason = new Error('enough');
 
   if (row.kind === 'compare') {
     it('when its compare fails, and after each further call of its loop', async () => {
-      const { callNext, expectEnd } = await reach('turn', row);
+      const { callNext, expectEnd } = await reach('right of way', row);
       for (let calls = 0; calls < 4; calls++, callNext()) await expectEnd();
     });
 
     it.each([1, 2, 3])('when the next call of its loop is aborted after %i trips', async (trips) => {
-      const { world, far, wanted, callNext, expectEnd } = await reach('turn', row);
+      const { world, far, wanted, callNext, expectEnd } = await reach('right of way', row);
       await expectEnd();
       callNext();
       await world.runFor(trips * FAR_MS);
@@ -183,23 +183,23 @@ describe.each(Object.entries(ROWS))('%s leaves the line', { tags: ['long'] }, (_
     });
   } else {
     it('when it succeeds', async () => {
-      expect(await (await reach('turn', row)).expectEnd()).not.toBeInstanceOf(Error);
+      expect(await (await reach('right of way', row)).expectEnd()).not.toBeInstanceOf(Error);
     });
   }
 
   if (row.kind === 'callback') {
     it('when its callback throws', async () => {
-      const { change, expectEnd } = await reach('turn', row);
+      const { change, expectEnd } = await reach('right of way', row);
       change.mockThrow(reason);
       expect(String(await expectEnd())).toMatch('enough');
     });
   }
 
   it('when its time is over', async () => {
-    expect(await (await reach('line', row)).expectEnd()).toMatchObject({ code: expect.stringMatching('TIMEOUT') });
+    expect(await (await reach('queue', row)).expectEnd()).toMatchObject({ code: expect.stringMatching('TIMEOUT') });
   });
 
-  describe.each(['line', 'turn'] as const)('in its %s', (moment) => {
+  describe.each(['queue', 'right of way'] as const)('in its %s', (moment) => {
     it('when it is aborted', async () => {
       const { world, far, wanted, expectEnd } = await reach(moment, row);
       // By then it knows that it has closed the gate.

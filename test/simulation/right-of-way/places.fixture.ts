@@ -200,8 +200,8 @@ export const places: Record<string, Place> = {
   },
 };
 
-/** The other files that meet version conflicts, or folders of them, and why they need no turn. */
-export const withoutTurns: Record<string, string> = {
+/** The other files that meet version conflicts, or folders of them, and why they need no right of way. */
+export const withoutRightOfWay: Record<string, string> = {
   'barrier/double-barrier.ts': 'whoever wins opens the barrier for all',
   'discovery/registration.ts': 'an instance has one owner',
   'container/keep-znode.ts': "another client's write has the same effect",

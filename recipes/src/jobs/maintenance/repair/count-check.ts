@@ -1,7 +1,7 @@
 /** Tells from the sizes of a queue's folders whether znodes are missing. It lists no job, so it is cheap for any queue. */
 import type { Stat } from 'zookeeper-client-ts';
 import type { Reader } from '../../../requests/reader.ts';
-import { type JobLayout, SHELVES } from '../../store/layout.ts';
+import { type JobLayout, TICKET_STATES } from '../../store/layout.ts';
 import { sum } from '../../store/listing.ts';
 
 /** The links of more keys are not counted. */
@@ -14,12 +14,17 @@ const KEYS_MAX = 1_000;
  * job has a link.
  * @param onIdle is called with the number of jobs if that adds up, and no job waits for a worker
  */
-export async function takeCensus(
+export async function checkCounts(
   reader: Reader,
   layout: JobLayout,
   onIdle: (jobs: number) => Promise<void>,
 ): Promise<string | undefined> {
-  const groups = [[layout.jobs], [layout.running], [layout.keys], ...SHELVES.map((shelf) => layout.foldersOf(shelf))];
+  const groups = [
+    [layout.jobs],
+    [layout.running],
+    [layout.keys],
+    ...TICKET_STATES.map((state) => layout.foldersOf(state)),
+  ];
   const statsOf = async (paths: readonly string[]) =>
     (await Promise.all(paths.map((path) => reader.data(path)))).flatMap((znode) => znode?.stat ?? []);
   const [written, ...stats] = await Promise.all([[layout.path, layout.parentOf('blocked')], ...groups].map(statsOf));

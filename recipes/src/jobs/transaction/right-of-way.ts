@@ -1,6 +1,6 @@
 /**
  * A slow client would lose every race for a job that a quick one changes all the time. So a change that has lost twice
- * asks for precedence, and younger changes leave its job and its key alone for a moment. The oldest gives way to
+ * asks for the right of way, and younger changes leave its job and its key alone for a moment. The oldest gives way to
  * none, so each change ends.
  *
  *     keys       data: [{"by":"<client>-<change>","since":…,"until":…,"subjects":["<path of a record or key>"]}], or none
@@ -16,13 +16,13 @@ import { type JobLayout, writeOp } from '../store/layout.ts';
 import { randomName } from '../store/ticket.ts';
 
 /** What a change asks for. */
-export interface PrecedenceRequest {
+export interface RightOfWayRequest {
   /** When the change first met a rival. */
   readonly since: number;
   readonly subjects: readonly string[];
 }
 
-interface Request extends PrecedenceRequest {
+interface Request extends RightOfWayRequest {
   readonly by: string;
   readonly until: number;
 }
@@ -35,7 +35,7 @@ const SUBJECTS_MAX = 16;
 /** The oldest ones stay. */
 const REQUESTS_MAX = 32;
 
-export class Precedence {
+export class RightOfWayRequests {
   readonly #client: CuratorFramework;
   readonly #time: ServerTime;
   #name: string | undefined;
@@ -46,7 +46,7 @@ export class Precedence {
   }
 
   /** What other clients have asked for. */
-  requestsIn(layout: JobLayout, znode: ZnodeData | undefined): PrecedenceRequest[] {
+  requestsIn(layout: JobLayout, znode: ZnodeData | undefined): RightOfWayRequest[] {
     return this.#parse(znode)
       .filter(({ by }) => !by.startsWith(`${this.#name}-`))
       .map(({ since, subjects }) => ({ since, subjects: subjects.map((subject) => layout.pathOf(subject)) }));
@@ -59,7 +59,7 @@ export class Precedence {
   async ask(
     layout: JobLayout,
     change: string,
-    asked: PrecedenceRequest,
+    asked: RightOfWayRequest,
     attemptMs: number,
   ): Promise<() => Promise<void>> {
     this.#name ??= randomName(internalsOf(this.#client).random);

@@ -1,16 +1,16 @@
 /**
- * A slow writer would lose every race for a znode that a quick one changes all the time. So it asks for a turn:
+ * A slow writer would lose every race for a znode that a quick one changes all the time. So it asks for the right of way:
  *
- * 1. It creates a ticket, and waits until no older one is left. `line-names.ts` shows the znodes.
+ * 1. It creates a ticket, and waits until no older one is left. `writer-queue.ts` shows the znodes.
  * 2. It closes the gate, reads and writes once, and deletes gate and ticket.
- * 3. A writer without a turn finds the gate closed (`conditional-write.ts`), and waits for those in the line.
+ * 3. A writer without the right of way finds the gate closed (`conditional-write.ts`), and waits for those in the queue.
  *
  * What must always hold:
- * - The line only advises. Versions keep the value right, also beside writers that know no line, such as Curator.
- * - A turn never outlasts its call. The deletions of gate and ticket leave when the call ends, or its signal fires.
- * - A turn ends after the time that its ticket names. Then the next writer deletes the ticket, so a frozen or killed one
+ * - The queue only advises. Versions keep the value right, also beside writers that know no queue, such as Curator.
+ * - The right of way never outlasts its call. Gate and ticket are deleted when the call ends, or its signal fires.
+ * - It ends after the time that its ticket names. Then the next writer deletes the ticket, so a frozen or killed one
  *   holds nobody up for longer.
- * - A refusal or an outage in the line is not an error. The write goes ahead, and meets its own errors.
+ * - A refusal or an outage in the queue is not an error. The write goes ahead, and meets its own errors.
  */
 
 import { type CuratorFramework, hasCode, isZooKeeperError, joinPath, type Stat, type Zxid } from 'zookeeper-client-ts';
@@ -21,77 +21,78 @@ import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { canWrite } from '../waiting/outage.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import { AGAIN, done, type Next, RecipeLoop, sleepFor } from '../waiting/recipe-loop.ts';
-import { takeTurn } from '../waiting/take-turn.ts';
-import { isEphemeral, type LineNames, lineOf, MARK, turnMsOf } from './line-names.ts';
+import { runInOrder } from '../waiting/run-in-order.ts';
+import { durationMsOf, isEphemeral, MARK, type WriterQueue, writerQueueOf } from './writer-queue.ts';
 
-/** The paths of a turn's znodes, and how long it may last. */
+/** The paths of a writer's znodes, and how long its right of way may last. */
 export interface WriterPlace {
   readonly gate: string;
   readonly ticket: string;
-  readonly turnMs: number;
+  readonly durationMs: number;
 }
 
-export interface Turn {
+export interface RightOfWay {
   readonly place: WriterPlace;
   /** Deletes gate and ticket in the background. May be called again. */
   end(): void;
 }
 
-export interface TurnRequest {
+export interface RightOfWayOptions {
   /** How long a read and a write have taken. */
   readonly attemptMs: number;
-  /** Whether the line may stand beside the znode, as that of an ephemeral one must. */
+  /** Whether the queue may stand beside the znode, as that of an ephemeral one must. */
   readonly mayStandBeside: boolean;
   readonly signal: AbortSignal | undefined;
 }
 
-export const TURN_MS = { min: 300, max: 10_000 };
-/** A turn lasts for two attempts, and for the round trips that pass it on, with room to spare. */
-const [TURN_ATTEMPTS, TURN_TRIPS] = [2, 12];
+export const RIGHT_OF_WAY_MS = { min: 300, max: 10_000 };
+/** The right of way lasts for two attempts, and for the round trips that pass it on, with room to spare. */
+const [ATTEMPTS, TRIPS] = [2, 12];
 
-/** Resolves to undefined if the znode is missing, or has no place for a line. @throws `signal.reason` */
-export async function waitForTurn(
+/** Resolves to undefined if the znode is missing, or has no place for a queue. @throws `signal.reason` */
+export async function waitForRightOfWay(
   client: CuratorFramework,
   path: string,
-  { attemptMs, mayStandBeside, signal }: TurnRequest,
-): Promise<Turn | undefined> {
+  { attemptMs, mayStandBeside, signal }: RightOfWayOptions,
+): Promise<RightOfWay | undefined> {
   const askedAt = client.clock.now();
   const stat = await unlessFailed(client.checkExists(path, { signal }), signal);
   if (stat === undefined || (isEphemeral(stat) && !mayStandBeside)) return undefined;
-  const neededMs = TURN_ATTEMPTS * attemptMs + TURN_TRIPS * (client.clock.now() - askedAt);
-  const turnMs = Math.min(Math.max(neededMs, TURN_MS.min), TURN_MS.max);
-  const line = lineOf(path, stat);
-  const folder = line.folder === path ? stat : await unlessFailed(client.checkExists(line.folder, { signal }), signal);
+  const neededMs = ATTEMPTS * attemptMs + TRIPS * (client.clock.now() - askedAt);
+  const durationMs = Math.min(Math.max(neededMs, RIGHT_OF_WAY_MS.min), RIGHT_OF_WAY_MS.max);
+  const queue = writerQueueOf(path, stat);
+  const folder =
+    queue.folder === path ? stat : await unlessFailed(client.checkExists(queue.folder, { signal }), signal);
   if (folder === undefined) return undefined;
-  const ticket = line.ticket(folder.pzxid, turnMs, internalsOf(client).random());
-  const place = { gate: line.gate, ticket: joinPath(line.folder, ticket), turnMs };
+  const ticket = queue.ticket(folder.pzxid, durationMs, internalsOf(client).random());
+  const place = { gate: queue.gate, ticket: joinPath(queue.folder, ticket), durationMs };
   try {
     // A writer that may not create a ticket still waits for those before it.
     await unlessFailed(client.create(place.ticket, { ...MARK, signal, ...REPEATABLE }), signal);
-    await waitBehind(client, line, ticket, signal);
+    await waitBehind(client, queue, ticket, signal);
   } catch (error) {
     discard(client, place.ticket);
     throw error;
   }
   try {
-    // If the gate exists, a writer whose turn is over has left it.
+    // If the gate exists, a writer whose time is over has left it.
     await unlessFailed(client.create(place.gate, { ...MARK, signal, ...REPEATABLE }), signal);
   } catch (error) {
     leave(client, place);
     throw error;
   }
-  return beginTurn(client, place, signal);
+  return beginRightOfWay(client, place, signal);
 }
 
 /**
- * Takes the place of an ended turn again, without waiting. Right after that end, the request arrives before any other
- * writer has noticed. Resolves to undefined if another has its turn. @throws `signal.reason`
+ * Takes the place of an ended right of way again, without waiting. Right after that end, the request arrives before
+ * any other writer has noticed. Resolves to undefined if another has the right of way. @throws `signal.reason`
  */
-export async function retakeTurn(
+export async function retakeRightOfWay(
   client: CuratorFramework,
   place: WriterPlace,
   signal: AbortSignal,
-): Promise<Turn | undefined> {
+): Promise<RightOfWay | undefined> {
   if (!canWrite(client)) return undefined;
   const ops = [place.ticket, place.gate].map((path) => client.op.create(path, MARK));
   // A second attempt could not tell its own gate from another's.
@@ -99,10 +100,10 @@ export async function retakeTurn(
     if (!hasCode(error, 'NODE_EXISTS')) leave(client, place);
     throw error;
   });
-  return (await unlessFailed(closing, signal)) && beginTurn(client, place, signal);
+  return (await unlessFailed(closing, signal)) && beginRightOfWay(client, place, signal);
 }
 
-function beginTurn(client: CuratorFramework, place: WriterPlace, signal: AbortSignal | undefined): Turn {
+function beginRightOfWay(client: CuratorFramework, place: WriterPlace, signal: AbortSignal | undefined): RightOfWay {
   const over = new AbortController();
   const end = (): void => {
     if (over.signal.aborted) return;
@@ -112,7 +113,7 @@ function beginTurn(client: CuratorFramework, place: WriterPlace, signal: AbortSi
   };
   const stopListening = signal && onAbort(signal, end);
   if (signal?.aborted) end();
-  void pauseWhileOpen(client, place.turnMs, over.signal).then(end);
+  void pauseWhileOpen(client, place.durationMs, over.signal).then(end);
   return { place, end };
 }
 
@@ -122,10 +123,10 @@ function leave(client: CuratorFramework, { gate, ticket }: WriterPlace): void {
   discard(client, ticket);
 }
 
-/** Waits for the writers that are in the line now, without joining it. @throws `signal.reason` */
+/** Waits for the writers that are in the queue now, without joining it. @throws `signal.reason` */
 export async function standBack(client: CuratorFramework, path: string, signal?: AbortSignal): Promise<void> {
   const stat = await unlessFailed(client.checkExists(path, { signal }), signal);
-  if (stat !== undefined) await waitBehind(client, lineOf(path, stat), undefined, signal);
+  if (stat !== undefined) await waitBehind(client, writerQueueOf(path, stat), undefined, signal);
 }
 
 /** By connection and server path: the pzxid at the last overwrite of a znode with children. */
@@ -134,7 +135,7 @@ const OVERWRITTEN_MAX = 1_000;
 
 /**
  * Call it after an unconditional write, which no gate stops. If the children have changed since the last one, it looks at
- * the gate in the background. If that is closed, the client's later writes wait for those in the line.
+ * the gate in the background. If that is closed, the client's later writes wait for those in the queue.
  */
 export function giveWay(client: CuratorFramework, path: string, { numChildren, pzxid }: Stat): void {
   const { connection, namespace } = internalsOf(client).watchScope;
@@ -145,36 +146,42 @@ export function giveWay(client: CuratorFramework, path: string, { numChildren, p
   overwritten.set(connection, known.set(serverPath, pzxid));
   if (numChildren === 0 || before === undefined || before === pzxid) return;
   const wait = async (): Promise<void> => {
-    const gate = await unlessFailed(client.checkExists(lineOf(path).gate));
-    if (gate !== undefined) await takeTurn(client, path, () => standBack(client, path));
+    const gate = await unlessFailed(client.checkExists(writerQueueOf(path).gate));
+    if (gate !== undefined) await runInOrder(client, path, () => standBack(client, path));
   };
   wait().catch((error: unknown) => internalsOf(client).reportError(error, { path }));
 }
 
-/** Waits until the tickets before this one are gone, or their turns are over. Without a ticket: those that exist now. */
-async function waitBehind(client: CuratorFramework, line: LineNames, ticket: string | undefined, signal?: AbortSignal) {
-  const loop = new RecipeLoop(client, line.folder);
+/** Waits until the tickets before this one are gone, or their times are over. Without a ticket: those that exist now. */
+async function waitBehind(
+  client: CuratorFramework,
+  queue: WriterQueue,
+  ticket: string | undefined,
+  signal?: AbortSignal,
+) {
+  const loop = new RecipeLoop(client, queue.folder);
   const watches = new OneShotWatches(client, loop.wake);
-  /** Tickets whose turns are over. The server may refuse to delete them. */
+  /** Tickets whose times are over. The server may refuse to delete them. */
   const passed = new Set<string>();
   /** Without a ticket, a name that sorts right after the last one. */
   let place = ticket;
-  let turn: { readonly of: string; readonly endsAt: number } | undefined;
+  let current: { readonly of: string; readonly endsAt: number } | undefined;
 
   async function step(): Promise<Next<void>> {
-    const tickets = (await childrenOf(client, line.folder, { signal })).filter(line.isTicket).sort();
+    const tickets = (await childrenOf(client, queue.folder, { signal })).filter(queue.isTicket).sort();
     const own = place ?? `${tickets.at(-1) ?? ''}+`;
     place = own;
     const ahead = tickets.filter((name) => name < own && !passed.has(name));
     const [first, last] = [ahead[0], ahead.at(-1)];
     if (first === undefined || last === undefined) return done(undefined);
-    if (turn?.of !== first) turn = { of: first, endsAt: client.clock.now() + Math.min(turnMsOf(first), TURN_MS.max) };
-    if (client.clock.now() >= turn.endsAt) {
+    if (current?.of !== first)
+      current = { of: first, endsAt: client.clock.now() + Math.min(durationMsOf(first), RIGHT_OF_WAY_MS.max) };
+    if (client.clock.now() >= current.endsAt) {
       passed.add(first);
-      discard(client, joinPath(line.folder, first));
+      discard(client, joinPath(queue.folder, first));
       return AGAIN;
     }
-    const path = joinPath(line.folder, last);
+    const path = joinPath(queue.folder, last);
     try {
       if (!watches.has(path))
         await watches.read(path, (watcher) => client.getData(path, { watcher, decompressed: false, signal }));
@@ -182,7 +189,7 @@ async function waitBehind(client: CuratorFramework, line: LineNames, ticket: str
       if (hasCode(error, 'NO_NODE')) return AGAIN;
       if (!hasCode(error, 'NO_AUTH')) throw error;
     }
-    return sleepFor(Math.max(turn.endsAt - client.clock.now(), 0));
+    return sleepFor(Math.max(current.endsAt - client.clock.now(), 0));
   }
 
   // The loop would sit out an outage. A write must fail as its client's retry policy says.

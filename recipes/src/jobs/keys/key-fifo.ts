@@ -1,5 +1,5 @@
 /**
- * The line of the jobs that share a key, as one transaction changes it.
+ * The FIFO of the jobs that share a key, as one transaction changes it.
  *
  *     keys/<key>              exists while a job holds the key; data: the number after that of the holder's link
  *     keys/<key>/<number>     sequential: a link, whose data is the ticket of a blocked job
@@ -7,9 +7,9 @@
  *
  * What must always hold:
  * - One job holds the key: it waits, is delayed or runs. The others are blocked, so workers never see them.
- * - Only the transaction that ends the holder's turn writes the key's znode. Others append, or delete their own link.
+ * - Only the transaction in which the holder lets go writes the key's znode. Others append, or delete their own link.
  * - The server numbers the links, so their order is that of the transactions.
- * - A link without its ticket is dead, and is skipped. A stored line may hold such links, and lack hints.
+ * - A link without its ticket is dead, and is skipped. A stored FIFO may hold such links, and lack hints.
  */
 import type { TransactionOp } from 'zookeeper-client-ts';
 import { counterAfter } from 'zookeeper-client-ts/internal';
@@ -20,8 +20,8 @@ import { readTicket, type Ticket } from '../store/ticket.ts';
 import { type KeyLink, KeyLinks } from './key-links.ts';
 import { takeSuccessor } from './successors.ts';
 
-/** What a line needs of its transaction. */
-export interface LineScope {
+/** What a FIFO needs of its transaction. */
+export interface FifoScope {
   readonly reader: Reader;
   readonly ops: TransactionOp[];
   /** Creates the ticket of a job that holds its key, or has none. */
@@ -35,12 +35,12 @@ export interface LineScope {
 /** More dead links than this are deleted beforehand, so that the transaction stays small. */
 const DEAD_LINKS_MAX = 16;
 
-export class KeyLine {
+export class KeyFifo {
   /** The jobs that join, in their order. */
   readonly joining = new Set<Ticket>();
   /** The names of the blocked tickets that the transaction deletes. */
   readonly leaving = new Set<string>();
-  /** Set if the holder's turn ends: its ticket or claim, as the server has it before the transaction. */
+  /** Set if the holder lets go of the key: its ticket or claim, as the server has it before the transaction. */
   endingHolder: string | undefined;
   readonly #layout: JobLayout;
   readonly #path: string;
@@ -50,8 +50,8 @@ export class KeyLine {
     this.#path = layout.keyOf(key);
   }
 
-  /** Adds the line's operations. The server refuses them if the line has changed in a way that matters. */
-  async plan(scope: LineScope): Promise<void> {
+  /** Adds the FIFO's operations. The server refuses them if the FIFO has changed in a way that matters. */
+  async plan(scope: FifoScope): Promise<void> {
     const { ops, reader } = scope;
     const holder = this.endingHolder;
     if (this.joining.size + this.leaving.size === 0) {
@@ -86,7 +86,7 @@ export class KeyLine {
   }
 
   /** @param links undefined if nobody holds the key */
-  #join(scope: LineScope, links: KeyLinks | undefined): void {
+  #join(scope: FifoScope, links: KeyLinks | undefined): void {
     const { ops } = scope;
     let hint = links?.end;
     for (const ticket of this.joining) {
@@ -104,7 +104,7 @@ export class KeyLine {
   }
 
   /** Gives the key to the first blocked job. False if there is none. */
-  async #passOn(scope: LineScope, holder: string, links: KeyLinks, unlinked: ReadonlySet<string>): Promise<boolean> {
+  async #passOn(scope: FifoScope, holder: string, links: KeyLinks, unlinked: ReadonlySet<string>): Promise<boolean> {
     const { ops, reader } = scope;
     const dead: TransactionOp[] = [];
     let hasSuccessor = false;
@@ -123,7 +123,7 @@ export class KeyLine {
     return hasSuccessor;
   }
 
-  async #giveKey(scope: LineScope, { path, number }: KeyLink, ticket: Ticket): Promise<void> {
+  async #giveKey(scope: FifoScope, { path, number }: KeyLink, ticket: Ticket): Promise<void> {
     const { ops } = scope;
     ops.push({ kind: 'delete', path }, writeOp(this.#path, String(counterAfter(number))));
     ops.push({ kind: 'delete', path: this.#layout.ticketOf('blocked', ticket) });
