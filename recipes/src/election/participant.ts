@@ -1,8 +1,8 @@
 /** The participants of an election, with the ids from their znodes (Curator's `Participant`). */
+
 import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
-import { type LineName, REVOCATION } from '../ownership/contender-names.ts';
-import { readLine } from '../ownership/line-order.ts';
+import { type LineName, REVOCATION, readLine } from '../ownership/contender-names.ts';
 
 export interface Participant {
   /** The participant's name: the data of its znode as UTF-8. Empty if it has no name. */

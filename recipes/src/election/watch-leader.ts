@@ -13,8 +13,7 @@ import {
 import { hasCode, joinPath } from 'zookeeper-client-ts';
 import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { type WatchingClient, watch } from 'zookeeper-client-ts/rx';
-import { lineUp } from '../ownership/contender-names.ts';
-import { byCzxids, needsCzxids } from '../ownership/line-order.ts';
+import { byCzxids, lineUp, needsCzxids } from '../ownership/contender-names.ts';
 import { checkPlainName, type PlainNameOption } from '../ownership/plain-contender.ts';
 import type { Participant } from './participant.ts';
 

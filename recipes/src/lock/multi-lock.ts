@@ -4,7 +4,7 @@
  * What must always hold:
  * - The locks are acquired in the order of their paths, so multi locks can't deadlock with each other, or with nested
  *   calls in that order. (Curator takes the given order.)
- * - A call that waits long for one lock releases the earlier ones, and begins again at its turn. It is then patient for
+ * - A call that waits long for one lock releases the earlier ones, and begins again when it gets that one. It is then patient for
  *   as long as it has waited in all. So a stuck lock does not block the others, and busy ones do not starve the call.
  * - The holder owns each lock. Mutexes and read-write locks are re-entered when the list names one twice, and by
  *   `owner`. Semaphores are never re-entrant.
@@ -28,10 +28,15 @@ import type { Returned } from '../call/run-work.ts';
 import { LOCK_HABITS } from '../habits/redlock.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
-import { FairLock, type LockAcquireOptions, type LockOptions, ownerAmong, scopesOf } from './fair-lock.ts';
-import { grantedInTime, type Held, type InterProcessLock, runAndRelease } from './lock.ts';
-import { tryForLock, waitForLock } from './lock-wait.ts';
-import { InterProcessMutex } from './mutex.ts';
+import { grantedInTime, type Held, type InterProcessLock, runAndRelease, tryForLock, waitForLock } from './lock.ts';
+import {
+  FairLock,
+  InterProcessMutex,
+  type LockAcquireOptions,
+  type LockOptions,
+  ownerAmong,
+  scopesOf,
+} from './mutex.ts';
 import { OwnershipGroup, releaseAll } from './ownership-group.ts';
 import { InterProcessSemaphoreV2 } from './semaphore.ts';
 
@@ -48,7 +53,7 @@ const OPTIONS = withHabits(
   LOCK_HABITS,
 );
 
-/** How long a call first waits for one lock before it releases the earlier ones. It then loses its turn at all of them. */
+/** How long a call first waits for one lock before it releases the earlier ones. It then loses its place at all of them. */
 const PATIENCE_MS = 5000;
 
 type Method = 'acquire' | 'tryAcquire';

@@ -19,7 +19,7 @@ import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { isLate, refuseIfStopped } from '../ownership/stopped-counter.ts';
 import { snapshot } from '../serializer/snapshot.ts';
-import { checkLockOptions, FairLock, type LockOptions, type ReentryOptions } from './fair-lock.ts';
+import { checkLockOptions, FairLock, type LockOptions, type ReentryOptions } from './mutex.ts';
 
 /** The holder of the read lock asked for the write lock, which would deadlock. Release the read lock first. */
 export class LockUpgradeError extends ZooKeeperError {
@@ -68,14 +68,14 @@ export class InterProcessReadWriteLock {
       reentrant,
       lineName: READER,
       recipe: 'InterProcessReadWriteLock.readLock',
-      placeFor: (options) => this.#placeForReader(options),
+      placeFor: (reentry) => this.#placeForReader(reentry),
     });
     this.writeLock = new FairLock(client, path, {
       data: this.#data,
       reentrant,
       lineName: WRITER,
       recipe: 'InterProcessReadWriteLock.writeLock',
-      placeFor: (options) => this.#refuseReader(options),
+      placeFor: (reentry) => this.#refuseReader(reentry),
     });
   }
 
@@ -86,9 +86,9 @@ export class InterProcessReadWriteLock {
     });
   }
 
-  #placeForReader(options: ReentryOptions): Promise<OwnedZnode> | undefined {
-    const writing = this.writeLock.holdOf(options.owner);
-    return writing && this.#downgrade(writing, options);
+  #placeForReader(reentry: ReentryOptions): Promise<OwnedZnode> | undefined {
+    const writing = this.writeLock.holdOf(reentry.owner);
+    return writing && this.#downgrade(writing, reentry);
   }
 
   async #downgrade(writing: Ownership, { signal }: ReentryOptions): Promise<OwnedZnode> {

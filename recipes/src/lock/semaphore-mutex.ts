@@ -1,19 +1,20 @@
 /**
- * A mutex that isn't re-entrant (Curator's `InterProcessSemaphoreMutex`): a semaphore with one lease, compatible with
+ * A mutex that isn't re-entrant (Curator's `InterProcessSemaphoreMutex`): a semaphore with one permit, compatible with
  * it on the same path. Any code with the handle may release it. If re-entrancy is acceptable, `InterProcessMutex` needs
  * fewer writes.
  *
  *     <path>/_c_<uuid>-lock-<10 digits>     the holder; excludes mutexes, read-write locks and elections at that path
  *
- * What must always hold: it takes its lease before it competes with the other recipes on the path. They take no leases,
+ * What must always hold: it takes its permit before it competes with the other recipes on the path. They take no permits,
  * so no deadlock can occur.
  */
+
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { shareClasses } from 'zookeeper-client-ts/internal';
 import type { Returned } from '../call/run-work.ts';
 import { SEMAPHORE_MUTEX } from '../ownership/contender-names.ts';
 import type { Ownership } from '../ownership/ownership.ts';
-import { checkLockOptions, FairLock, type LockAcquireOptions, type LockOptions } from './fair-lock.ts';
+import { checkLockOptions, FairLock, type LockAcquireOptions, type LockOptions } from './mutex.ts';
 import { InterProcessSemaphoreV2 } from './semaphore.ts';
 
 /**

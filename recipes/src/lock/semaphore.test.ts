@@ -56,7 +56,7 @@ class Limit implements SharedCountReader {
 }
 
 describe('InterProcessSemaphoreV2', () => {
-  it('who has had its turn calls others of its client, if there is room for all who stand in front of them', async () => {
+  it('who has had the entry lock calls others of its client, if there is room for all who stand in front of them', async () => {
     const limit = new Limit(1);
     const { servers, client, semaphore } = newSemaphore(new FakeServers(), limit);
     const newCall = () => follow(new InterProcessSemaphoreV2(client.framework, PATH, limit).acquire());

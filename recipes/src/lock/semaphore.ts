@@ -1,24 +1,12 @@
 /**
- * A limited number of leases, across all processes (Curator's `InterProcessSemaphoreV2`, compatible with it on the same
- * path):
+ * A limited number of permits, across all processes (Curator's `InterProcessSemaphoreV2`, compatible with it on the same
+ * path). Public names, messages and znodes say "lease" for a permit, as Curator does.
  *
- *     <path>/locks/_c_<uuid>-lock-<10 digits>      the callers that wait for their turn
- *     <path>/leases/_c_<uuid>-lease-<10 digits>    the leases
+ *     <path>/locks/_c_<uuid>-lock-<10 digits>      the entry lock: a mutex whose holder takes its permits next
+ *     <path>/leases/_c_<uuid>-lease-<10 digits>    the permits
  *
  * The limit is stored nowhere: all processes must be given the same one, or follow the same shared count.
- *
- * What must always hold:
- * - A lease is granted only after a list shows it, and the total fits the limit: in that list, or for a call without a
- *   turn, when the lease was created. Each caller creates its leases before it counts, so the newest holder has counted
- *   all others.
- * - A call for one lease that may not wait takes no turn, unless the limit is 1. It leaves a lease for each waiter.
- * - Only the first waiter watches the leases, so a release wakes one caller. A small request overtakes a large one only
- *   while there is room for all known waiters. An acquire takes all its leases in one turn, because waiting with some
- *   of them could deadlock. A caller that loses its turn deletes its leases before it waits again.
- * - All or nothing: whatever an acquire rejects with, it leaves no lease behind (CURATOR-335, 462).
- * - A change of the limit wakes the waiters (CURATOR-75). It never revokes a lease.
- * - Unknown children among the leases are not counted, except by calls without a turn that come together. (Curator
- *   counts them.)
+ * `permit-taker.ts` has the algorithm.
  */
 
 import { type CuratorFramework, InvalidArgumentError, joinPath } from 'zookeeper-client-ts';
@@ -38,19 +26,30 @@ import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
 import type { Returned } from '../call/run-work.ts';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
-import { LEASES } from '../ownership/contender-names.ts';
+import { PERMITS, readLine } from '../ownership/contender-names.ts';
 import { Line } from '../ownership/line.ts';
-import { readLine } from '../ownership/line-order.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
 import { snapshot } from '../serializer/snapshot.ts';
 import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
-import { type FairLock, type LockAcquireOptions, ownerAmong, scopesOf } from './fair-lock.ts';
-import { LEASE, type LeaseRequest, LeaseTaker, type LeaseTakerParts, type SharedCountReader } from './lease-taker.ts';
-import { grantedInTime, type InterProcessLock, runAndRelease } from './lock.ts';
-import { readContender, tryForLock, waitForLock } from './lock-wait.ts';
-import { countHandle } from './lock-work.ts';
+import {
+  countHandle,
+  grantedInTime,
+  type InterProcessLock,
+  readContender,
+  runAndRelease,
+  tryForLock,
+  waitForLock,
+} from './lock.ts';
+import { type FairLock, type LockAcquireOptions, ownerAmong, scopesOf } from './mutex.ts';
 import { OwnershipGroup, releaseAll } from './ownership-group.ts';
+import {
+  PERMIT,
+  type PermitRequest,
+  PermitTaker,
+  type PermitTakerParts,
+  type SharedCountReader,
+} from './permit-taker.ts';
 
 export type { SharedCountReader };
 
@@ -129,8 +128,8 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
    * @throws AcquireTimeoutError, ClientClosedError, and server errors
    */
   async acquire(options: AcquireOptions = {}): Promise<Ownership> {
-    const [lease] = await this.#acquire(1, options);
-    return grantedInTime(lease, this.path);
+    const [permit] = await this.#acquire(1, options);
+    return grantedInTime(permit, this.path);
   }
 
   /**
@@ -160,10 +159,10 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
 
   /** Acquires a lease, runs `work`, and releases the lease. It treats `work` as a mutex's `using` does. */
   async using<T>(work: (lease: Ownership) => Returned<T>, options: AcquireOptions = {}): Promise<T> {
-    const lease = await this.acquire(options);
-    return runAndRelease(lease, {
-      work: () => work(lease),
-      scopes: scopesOf(lease),
+    const permit = await this.acquire(options);
+    return runAndRelease(permit, {
+      work: () => work(permit),
+      scopes: scopesOf(permit),
       report: this.#report,
       call: { client: this.#client, limit: options, path: this.path },
     });
@@ -171,21 +170,21 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
 
   /** Lists the lease znodes of all processes, including those that are not granted yet. */
   async getParticipantNodes(options: CallLimit = {}): Promise<string[]> {
-    const folder = joinPath(this.path, LEASES);
+    const folder = joinPath(this.path, PERMITS);
     const names = await this.#calls.run('getParticipantNodes(options)', options, (signal) =>
-      readLine(this.#client, folder, { lineName: LEASE, signal }),
+      readLine(this.#client, folder, { lineName: PERMIT, signal }),
     );
     return names.map((name) => joinPath(folder, name));
   }
 
   async #acquire(quantity: number, options: AcquireOptions): Promise<readonly Ownership[]> {
     checkAcquireOptions('acquire', options);
-    const leases = await this.#take({ quantity, mayWait: options.timeoutMs !== 0 }, options);
-    return grantedInTime(leases, this.path);
+    const permits = await this.#take({ quantity, mayWait: options.timeoutMs !== 0 }, options);
+    return grantedInTime(permits, this.path);
   }
 
   #take(
-    request: Omit<LeaseRequest, 'signal' | 'owner'>,
+    request: Omit<PermitRequest, 'signal' | 'owner'>,
     { signal, timeoutMs, owner: given }: LockAcquireOptions,
   ): Promise<readonly Ownership[] | undefined> {
     const client = this.#client;
@@ -194,28 +193,28 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
     const recipe: GrantingRecipe = { recipe: name, kind: 'lock', path, id: '' };
     const owner = given && this.exclusion && ownerAmong([given], this.exclusion);
     const askedAt = client.clock.now();
-    const count = (leases: readonly Ownership[]): void => {
-      for (const lease of leases) countHandle(client, path, lease);
+    const count = (permits: readonly Ownership[]): void => {
+      for (const permit of permits) countHandle(client, path, permit);
     };
-    const undo = (leases: readonly Ownership[] = []) => void releaseAll(leases).catch(this.#report);
+    const undo = (permits: readonly Ownership[] = []) => void releaseAll(permits).catch(this.#report);
     const findFirst = () => this.#findFirst();
     return waitForLock({ client, path, recipe, signal, timeoutMs, count, undo, findFirst }, async (signal) => {
-      const leases = await new LeaseTaker(this.#parts, { ...request, signal, owner }).take();
-      for (const lease of leases ?? []) OwnershipLog.start(client, lease, { recipe, askedAt });
-      return leases;
+      const permits = await new PermitTaker(this.#parts, { ...request, signal, owner }).take();
+      for (const permit of permits ?? []) OwnershipLog.start(client, permit, { recipe, askedAt });
+      return permits;
     });
   }
 
-  /** The oldest lease. A semaphore mutex that has its lease waits for another kind of lock instead. */
+  /** The oldest permit. A semaphore mutex that has its permit waits for another kind of lock instead. */
   async #findFirst(): Promise<FirstInLine | undefined> {
     const client = this.#client;
     const line = this.exclusion && Line.of(client, this.path);
     if (line !== undefined) return line.readFirst((name) => readContender(client, this.path, name));
-    const folder = joinPath(this.path, LEASES);
-    return readContender(client, folder, (await readLine(client, folder, { lineName: LEASE }))[0]);
+    const folder = joinPath(this.path, PERMITS);
+    return readContender(client, folder, (await readLine(client, folder, { lineName: PERMIT }))[0]);
   }
 
-  get #parts(): LeaseTakerParts {
+  get #parts(): PermitTakerParts {
     return {
       client: this.#client,
       path: this.path,

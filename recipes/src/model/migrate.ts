@@ -33,7 +33,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
-import { callHolder } from '../lock/lock-work.ts';
+import { callHolder } from '../lock/lock.ts';
 import { InterProcessMutex } from '../lock/mutex.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { deserialize, json } from '../serializer/serializer.ts';

@@ -1,40 +1,40 @@
 /**
- * Keeps the callers of one client in a line in the order of their calls. Their creates travel together, so a later one
+ * Keeps the calls of one client in a line in the order in which they were made. Their creates travel together, so a later one
  * gets ahead whenever an earlier one is refused, lost or deleted. The later one then gives its znode up and joins again.
  *
  * What must always hold:
- * - A caller is placed only when it stands behind the previous caller in each of its lines, and that one is placed. It
+ * - A call is placed only when it stands behind the previous call in each of its lines, and that one is placed. It
  *   is granted nothing before that, and only a fault or a list that comes back takes its place away. The earliest
- *   caller never makes way.
- * - All lines have their callers in one order, that of their numbers. So no two make way for each other.
+ *   call never makes way.
+ * - All lines have their calls in one order, that of their numbers. So no two make way for each other.
  * - No create follows one that may have to make way for a known loss. So a repair ends, however fast new calls come.
  */
 import type { OwnedZnode } from './owned-znode.ts';
 
 type Phase =
   | { readonly kind: 'absent' | 'joining' }
-  /** `placed`: it is known to stand behind all earlier callers. */
+  /** `placed`: it is known to stand behind all earlier calls. */
   | { readonly kind: 'joined' | 'placed'; readonly znode: OwnedZnode };
 
 const ABSENT: Phase = { kind: 'absent' };
 const JOINING: Phase = { kind: 'joining' };
 
-/** The callers of one line. */
+/** The calls of one line. */
 export class CallOrder {
   last: OrderedCall | undefined;
-  /** How often a caller has had to join again. */
+  /** How often a call has had to join again. */
   losses = 0;
-  /** The znodes of the callers that wait for the previous caller's place. */
+  /** The znodes of the calls that wait for the previous call's place. */
   unplaced: Map<OrderedCall, OwnedZnode> | undefined;
 
-  /** The znodes of later callers that stand in front of this placed one. They are about to be given up. */
+  /** The znodes of later calls that stand in front of this placed one. They are about to be given up. */
   overtakersOf({ token }: OwnedZnode): OwnedZnode[] {
     return [...(this.unplaced?.values() ?? [])].filter((other) => other.token < token);
   }
 
-  /** Resolves when all present callers have a place in the line, or have given up. */
+  /** Resolves when all present calls have a place in the line, or have given up. */
   async placed(): Promise<void> {
-    await Promise.all(this.last?.withEarlier().map((caller) => caller.placed()) ?? []);
+    await Promise.all(this.last?.withEarlier().map((call) => call.placed()) ?? []);
   }
 }
 
@@ -48,12 +48,12 @@ export class OrderedCall {
   #phase = ABSENT;
   /** The order's `losses` when it sent its create. */
   #lossesAtJoin = 0;
-  /** Whether it has been told to wait for the previous caller. */
+  /** Whether it has been told to wait for the previous call. */
   #isHeldUp = false;
   #placedListeners: (() => void)[] | undefined;
 
   /**
-   * @param number rises with each call. A list that comes back has its old one, and later callers make way for it.
+   * @param number rises with each call. A list that comes back has its old one, and later calls make way for it.
    * @param wake called when {@link mayJoin} or {@link compare} may give another answer
    */
   constructor(order: CallOrder, number: number, wake: () => void) {
@@ -72,7 +72,7 @@ export class OrderedCall {
     }
   }
 
-  /** Whether its create would follow those of all earlier callers. */
+  /** Whether its create would follow those of all earlier calls. */
   mayJoin(): boolean {
     const earlier = this.#earlier;
     this.#isHeldUp = earlier !== undefined && (OrderedCall.#isAbsent(earlier) || earlier.#mayHaveToMakeWay);
@@ -89,7 +89,7 @@ export class OrderedCall {
     this.#enter(ABSENT);
   }
 
-  /** Compares its znode with that of the previous caller. `unknown`: that one is not placed yet. */
+  /** Compares its znode with that of the previous call. `unknown`: that one is not placed yet. */
   compare(znode: OwnedZnode): 'behind' | 'ahead' | 'unknown' {
     const earlier = this.#earlier;
     const theirs = earlier === undefined ? undefined : earlier.#phase;
@@ -118,9 +118,9 @@ export class OrderedCall {
   }
 
   withEarlier(): OrderedCall[] {
-    const callers: OrderedCall[] = [];
-    for (let each: OrderedCall | undefined = this; each !== undefined; each = each.#earlier) callers.push(each);
-    return callers;
+    const calls: OrderedCall[] = [];
+    for (let each: OrderedCall | undefined = this; each !== undefined; each = each.#earlier) calls.push(each);
+    return calls;
   }
 
   placed(): Promise<void> | undefined {
@@ -135,9 +135,9 @@ export class OrderedCall {
     return this.#phase.kind !== 'placed' && this.#lossesAtJoin < this.#order.losses;
   }
 
-  static #isAbsent(caller: OrderedCall | undefined): boolean {
-    if (caller === undefined) return false;
-    const phase = caller.#phase;
+  static #isAbsent(call: OrderedCall | undefined): boolean {
+    if (call === undefined) return false;
+    const phase = call.#phase;
     return 'znode' in phase ? !phase.znode.isOfThisSession : phase.kind === 'absent';
   }
 

@@ -6,14 +6,21 @@
  *
  * Any other child neither holds nor waits, unless `rivals.ts` knows it. (Curator sorts such children among its contenders
  * and counts them.)
+ *
+ * What must always hold: the order is that in which the server has created the znodes, and a downgraded reader has the
+ * place of its writer. Where the counter has stopped (`stopped-counter.ts`), only a czxid can place a late contender. So
+ * a late writer must not downgrade.
  */
-import { ZooKeeperError } from 'zookeeper-client-ts';
+
+import { type CuratorFramework, joinPath, type Stat, ZooKeeperError } from 'zookeeper-client-ts';
 import { compareCounters, shareClasses } from 'zookeeper-client-ts/internal';
 import { hasMarkedUuid } from '../children/marked-uuid.ts';
+import { listWithStat } from '../requests/listing.ts';
+import { isAtEnd, isLate } from './stopped-counter.ts';
 
 /**
  * The prefix of a contender's name, after `_c_<uuid>-`. Mutexes and LeaderSelector use `lock-`, LeaderLatch `latch-`,
- * and read-write locks `__READ__` and `__WRIT__`; all these share one order. A semaphore's leases use `lease-`, and are
+ * and read-write locks `__READ__` and `__WRIT__`; all these share one order. A semaphore's permits use `lease-`, and are
  * only counted.
  */
 export type LineName = 'lock-' | 'latch-' | '__READ__' | '__WRIT__' | 'lease-';
@@ -30,7 +37,7 @@ export interface LineUp {
  * Sorts contenders. It recognizes Curator's names and ours, go-zookeeper's (32 hex digits without dashes) and
  * unprotected ones, which Curator sorts alike. The order is that of the 32-bit sequence numbers by their distance, so
  * it survives the wrap after 2147483647, as long as no contender is 2^31 znodes older than another. Where the counter
- * stops instead, `line-order.ts` corrects it.
+ * stops instead, {@link byCzxids} corrects it.
  * @param plainName if there is one, every child that ends in a sequence number is a contender
  */
 export function lineUp(children: readonly string[], lineName: LineName, plainName?: string): LineUp {
@@ -38,7 +45,9 @@ export function lineUp(children: readonly string[], lineName: LineName, plainNam
   const strangers: string[] = [];
   for (const name of children) {
     const sequence =
-      plainName === undefined ? numberBy(lineName === 'lease-' ? lease : exclusive, name) : sequenceIn(name, plainName);
+      plainName === undefined
+        ? numberBy(lineName === 'lease-' ? permit : exclusive, name)
+        : sequenceIn(name, plainName);
     if (sequence === undefined) strangers.push(name);
     else contenders.push({ name, sequence });
   }
@@ -68,6 +77,36 @@ export function isBefore(one: string, other: string): boolean {
   return a !== undefined && b !== undefined && compareCounters(a, b) < 0;
 }
 
+export const hasLateNumber = (name: string): boolean => isLate(sequenceIn(name) ?? 0);
+
+/** Whether the numbers fail to show the order. @param stat of the line's path, as it came with the list */
+export const needsCzxids = ({ names }: LineUp, stat: Stat | undefined): boolean =>
+  isAtEnd(stat) && names.length > 1 && names.some(hasLateNumber);
+
+/** Puts the late contenders behind the others, in the order of their czxids. Leaves out those that are gone. */
+export async function byCzxids(line: LineUp, statOf: (name: string) => Promise<Stat | undefined>): Promise<LineUp> {
+  const read = async (name: string) => ({ name, czxid: (await statOf(name))?.czxid });
+  const late = (await Promise.all(line.names.filter(hasLateNumber).map(read)))
+    .flatMap(({ name, czxid }) => (czxid === undefined ? [] : [{ name, czxid }]))
+    .sort((a, b) => Number(a.czxid - b.czxid));
+  return { ...line, names: [...line.names.filter((name) => !hasLateNumber(name)), ...late.map(({ name }) => name)] };
+}
+
+interface LineRead {
+  readonly lineName: LineName;
+  readonly plainName?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The contenders of a path in grant order; none if it does not exist. One request, unless the counter has stopped. */
+export async function readLine(client: CuratorFramework, path: string, read: LineRead): Promise<readonly string[]> {
+  const { lineName, plainName, signal } = read;
+  const { children, stat } = await listWithStat(client, path, { signal });
+  const line = lineUp(children, lineName, plainName);
+  if (!needsCzxids(line, stat)) return line.names;
+  return (await byCzxids(line, (name) => client.checkExists(joinPath(path, name), { signal }))).names;
+}
+
 /** Returns the prefix of a contender's name, after `_c_<uuid>-`. */
 export function lineNameOf(name: string): LineName {
   if (name.endsWith('lock-', name.length - 10) && anySequential.test(name)) return 'lock-';
@@ -84,7 +123,7 @@ export const isProtected = (name: string): boolean => name.startsWith('_c_');
 
 /**
  * Whether its UUID is marked. That says of a writer that it never downgrades, of a `lock-` or `latch-` that it is a
- * participant in an election, and of a lease that it is a semaphore mutex's.
+ * participant in an election, and of a permit that it is a semaphore mutex's.
  */
 export const isMarked = (name: string): boolean => isProtected(name) && hasMarkedUuid(name, '_c_'.length);
 
@@ -106,9 +145,9 @@ export const SEMAPHORE_MUTEX = 'semaphore mutex';
 /** The data with which Curator's `Revoker` asks a contender to give up. */
 export const REVOCATION = '__REVOKE__';
 
-/** The folders of a semaphore: for the callers that wait for their turn, and for the leases. */
-export const TURNS = 'locks';
-export const LEASES = 'leases';
+/** The folders of a semaphore: for the line of its entry lock, and for its permits. */
+export const ENTRY_LOCK = 'locks';
+export const PERMITS = 'leases';
 
 const pattern = (lineName: string): RegExp =>
   new RegExp(
@@ -121,7 +160,7 @@ const exclusive = pattern('(?:lock-|latch-|__READ__|__WRIT__)');
 
 const anySequential = /([0-9]{10})$/;
 
-const lease = pattern('lease-');
+const permit = pattern('lease-');
 
 /**
  * The recipe's path has children that are not its contenders.

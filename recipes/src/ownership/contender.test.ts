@@ -372,7 +372,7 @@ describe('Contender', () => {
       expect(heldBy(all)).toEqual([false, false, undefined, true]);
     });
 
-    it('one of another client has come between two of ours: it is its turn first', async () => {
+    it('one of another client has come between two of ours: it owns first', async () => {
       const servers = new FakeServers();
       const client = servers.newClient().start();
       const ours = await waiters(client, 2);
@@ -388,7 +388,7 @@ describe('Contender', () => {
       expect(last?.waiting.ownership?.isHeld()).toBe(true);
     });
 
-    it('between two of ours stand few of a long line: when it may be our turn, they are asked for, and not the line', async () => {
+    it('between two of ours stand few of a long line: when we may be first, they are asked for, and not the line', async () => {
       const servers = new FakeServers();
       const client = servers.newClient().start();
       const ours = await waiters(client, 2);

@@ -2,60 +2,107 @@
  * The algorithm of all locks and both elections (ZooKeeper recipes, "Locks", "Shared Locks" and "Leader Election";
  * Curator's `LockInternals`). {@link Contender.#step} has it all: create, find the predecessors, watch, confirm, grant.
  *
+ * A contender has one {@link LockNode} for each of its names. Only `lockManager` asks for several, which are called a list.
+ *
+ * What must always hold:
+ * - The znodes of a grant were made in one transaction. So a contender waits only for older ones, no cycle of waits
+ *   arises, and one token is right for all names.
+ * - A list that has stepped aside has one znode, which grants nothing. See `list-patience.ts`.
+ * - The last check and the grant share one tick.
+ *
  * Related Curator bugs: CURATOR-604, 696 (znodes of an earlier session), 724 (the path has vanished), 644 and 645 (keep
  * the place over a reconnect), 45, 79, 205 (a cancelled wait leaves nothing behind), 41 (the first error is the one
  * thrown), 307 and 211 (not being in the list is a case).
  */
-import type { CuratorFramework } from 'zookeeper-client-ts';
-import { type Next, RecipeLoop } from '../waiting/recipe-loop.ts';
-import { type ContenderOptions, type LockCall, LockNodes } from './lock-nodes.ts';
-import type { OwnedZnode } from './owned-znode.ts';
+
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import {
+  getOrCreate,
+  internalsOf,
+  isOutage,
+  type NewChild,
+  unlessAborted,
+  workloadOf,
+} from 'zookeeper-client-ts/internal';
+import { childrenOf } from '../requests/listing.ts';
+import { AGAIN, done, type Next, PAUSE, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
+import { lineNameOf } from './contender-names.ts';
+import { LockNode } from './lock-node.ts';
+import { type Naming, type NamingOptions, namingOf } from './naming.ts';
+import type { OwnedZnode, OwnedZnodeOptions } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
 
-interface Request extends LockCall {
+export interface ContenderOptions
+  extends NamingOptions,
+    Pick<OwnedZnodeOptions, 'id' | 'onData'>,
+    Pick<NewChild, 'creator'> {
+  /** For many paths that come and go: it joins and leaves through this. Not with `plainName`. */
+  readonly batcher?: Batcher | undefined;
+  /** Whether another client probably stands in the line. It spares a batch the refusal of a wrong guess. */
+  readonly isContended?: (() => boolean) | undefined;
+  /** A list needs it. Called at the first wait of a call. */
+  readonly newPatience?: (() => ContenderPatience) | undefined;
+  /**
+   * This client's next contender follows it without waiting for the server. The recipe promises that its handles never
+   * downgrade or make a `transaction`: a resent one could still find the znode that was given up.
+   */
+  readonly handsOver?: boolean | undefined;
+  /** Called each time that its znodes have been created. */
+  readonly onJoined?: (() => void) | undefined;
+}
+
+interface LockCall {
+  readonly signal: AbortSignal;
+  /** Whether it waits for other contenders. It always waits for a server. */
+  readonly mayWait: boolean;
+  /** See {@link Contender.acquireWithRetries}. */
   readonly onRefusal?: ((error: unknown) => void) | undefined;
 }
 
+/** The contenders that block one of our znodes, nearest first. */
+interface Predecessors {
+  readonly node: LockNode;
+  readonly names: readonly string[];
+}
+
+interface NamedLock {
+  readonly path: string;
+  readonly naming: Naming;
+}
+
+let callCount = 0;
+
 /** One contender, with one `acquire` at a time, and at most one znode in each of its lines. */
 export class Contender {
+  readonly #client: CuratorFramework;
+  readonly #options: ContenderOptions;
+  readonly #lines: readonly NamedLock[];
   readonly #loop: RecipeLoop;
-  readonly #nodes: LockNodes;
-  readonly #report: (error: unknown) => void;
+  /** Those of the latest call. A list that has stepped aside has only the one that waits. */
+  #nodes: readonly LockNode[] = [];
+  /** Present while a list has stepped aside: all its nodes. */
+  #whole: readonly LockNode[] | undefined;
+  /** Present from the first wait of a list. */
+  #patience: ContenderPatience | undefined;
+  /** Whether the latest call has passed {@link #isStillTaken}. */
+  #hasLooked = false;
 
-  /** @param paths several need `isBatched`, and must differ */
+  /** @param paths several need `batcher` and `newPatience`, and must differ */
   constructor(client: CuratorFramework, paths: string | readonly string[], options: ContenderOptions) {
     const all = typeof paths === 'string' ? [paths] : paths;
+    this.#client = client;
+    this.#options = options;
+    this.#lines = all.map((path) => ({ path, naming: namingOf(client, path, options) }));
     this.#loop = new RecipeLoop(client, all[0] ?? '');
-    this.#nodes = new LockNodes(client, all, options, this.#loop.wake);
-    this.#report = options.report;
-  }
-
-  /**
-   * Each contender creates an ephemeral sequential znode. Sorted by number, these znodes form the line. A contender
-   * owns when it has no predecessor, which is an earlier one that blocks it. This is safe:
-   * 1. Numbers only rise. So a list that shows our znode shows all that can ever block it. A new folder has no others.
-   * 2. A predecessor is struck off only when the server has said that it is gone, or when it is this client's own and
-   *    can never grant again. A wake-up grants nothing.
-   * 3. Our znode is watched, and events arrive in order, so it existed when its last predecessor went. Or it is new.
-   * 4. The handle holds only in the znode's own session, and only while that session is certain to live.
-   */
-  async #step(call: LockCall): Promise<Next<Ownership[] | undefined>> {
-    const nodes = this.#nodes;
-    const next = await nodes.createInCallOrder(call);
-    if (next !== undefined) return next;
-    const predecessors = await nodes.findPredecessors(call);
-    if (predecessors === 'lost') return await nodes.startOver();
-    if (predecessors === 'none') return await nodes.confirmAndGrant(call);
-    return call.mayWait ? await nodes.watch(predecessors, call) : nodes.refuse(predecessors);
   }
 
   /** That of the first line. */
   get znode(): OwnedZnode | undefined {
-    return this.#nodes.znode;
+    return this.#nodes[0]?.znode;
   }
 
   /**
-   * Joins the line if necessary, and waits for our turn. Also waits for the client to start and connect. The calls of
+   * Joins the line if necessary, and waits until it owns. Also waits for the client to start and connect. The calls of
    * one client keep their order. After a lost ownership, a znode that has survived is granted again at once.
    *
    * Rejects with `signal.reason`, with `ClientClosedError`, or with a server's refusal. Our znode has then been deleted,
@@ -75,20 +122,20 @@ export class Contender {
    * Like {@link acquire}, for long-lived participants. A refusal, such as a missing permission, goes to `onRefusal`.
    * The contender then joins again, because an operator may fix the cause. No other call waits for that.
    */
-  async acquireWithRetries({ signal, onRefusal }: Omit<Request, 'mayWait'>): Promise<Ownership> {
+  async acquireWithRetries({ signal, onRefusal }: Omit<LockCall, 'mayWait'>): Promise<Ownership> {
     const leaveAndTell = (error: unknown): void => {
-      this.leave().catch(this.#report);
+      this.leave().catch(this.#options.report);
       onRefusal?.(error);
     };
     return (await this.acquireAll({ signal, mayWait: true, onRefusal: leaveAndTell }))?.[0] as Ownership;
   }
 
   /** Like {@link acquire} or {@link tryAcquire}, with a handle for each line. */
-  async acquireAll(request: Request): Promise<Ownership[] | undefined> {
-    const nodes = this.#nodes.enterLines({ keepsCallOrder: request.onRefusal === undefined });
+  async acquireAll(call: LockCall): Promise<Ownership[] | undefined> {
+    const nodes = this.#enterLines(call);
     try {
-      const handles = await this.#loop.run(() => this.#step(request), request);
-      request.signal.throwIfAborted();
+      const handles = await this.#loop.run(() => this.#step(call), call);
+      call.signal.throwIfAborted();
       for (const node of nodes) node.endCall();
       if (handles === undefined) await this.leave();
       else for (const node of nodes) node.stopWaiting({ isGranted: true });
@@ -96,7 +143,7 @@ export class Contender {
     } catch (error) {
       for (const node of nodes) node.endCall();
       // The caller must see the first error, not one from the clean-up.
-      await this.leave().catch(this.#report);
+      await this.leave().catch(this.#options.report);
       throw error;
     } finally {
       for (const { line } of nodes) line.exit();
@@ -104,7 +151,243 @@ export class Contender {
   }
 
   /** Leaves the lines and gives up what is held. Can't be cancelled. Settles as {@link Ownership.release} does. */
-  leave(): Promise<void> {
-    return this.#nodes.leave();
+  async leave(): Promise<void> {
+    await Promise.all(this.#nodes.map((node) => node.leave()));
   }
+
+  #enterLines({ onRefusal }: LockCall): readonly LockNode[] {
+    const [client, earlier, wake, handsOver] = [this.#client, this.#nodes, this.#loop.wake, !!this.#options.handsOver];
+    const callNumber = onRefusal === undefined ? ++callCount : undefined;
+    this.#nodes = this.#lines.map(
+      ({ path, naming }, index) =>
+        new LockNode({ client, path, naming, znode: earlier[index]?.znode, callNumber, handsOver, wake }),
+    );
+    this.#hasLooked = false;
+    this.#whole = undefined;
+    this.#patience = undefined;
+    return this.#nodes;
+  }
+
+  /**
+   * Each contender creates an ephemeral sequential znode. Sorted by number, these znodes form the line. A contender
+   * owns when it has no predecessor, which is an earlier one that blocks it. This is safe:
+   * 1. Numbers only rise. So a list that shows our znode shows all that can ever block it. A new folder has no others.
+   * 2. A predecessor is struck off only when the server has said that it is gone, or when it is this client's own and
+   *    can never grant again. A wake-up grants nothing.
+   * 3. Our znode is watched, and events arrive in order, so it existed when its last predecessor went. Or it is new.
+   * 4. The handle holds only in the znode's own session, and only while that session is certain to live.
+   */
+  async #step(call: LockCall): Promise<Next<Ownership[] | undefined>> {
+    const next = await this.#createInCallOrder(call);
+    if (next !== undefined) return next;
+    const predecessors = await this.#findPredecessors(call);
+    if (predecessors === 'lost') return await this.#startOver();
+    if (predecessors === 'none') return await this.#confirmAndGrant(call);
+    if (call.mayWait) return await this.#watch(predecessors, call);
+    noteTaken(this.#client, predecessors.node);
+    return done(undefined);
+  }
+
+  /** Undefined once the znodes exist, and stand behind those of this client's earlier calls. */
+  async #createInCallOrder({ signal, mayWait }: LockCall): Promise<Next<undefined> | undefined> {
+    if (this.znode === undefined) {
+      if (!mayWait && (await this.#isStillTaken(signal))) return done(undefined);
+      if (!this.#nodes.every((node) => node.mayJoin())) return SLEEP;
+      if (!(await this.#create(signal))) return PAUSE;
+      this.#options.onJoined?.();
+    }
+    const places = LockNode.takePlaces(this.#nodes, mayWait);
+    if (places === 'lost') return this.#startOver();
+    return places === 'taken' ? undefined : SLEEP;
+  }
+
+  /** Prepares a call that may not wait. See {@link takenLocks}. */
+  async #isStillTaken(signal: AbortSignal): Promise<boolean> {
+    const client = this.#client;
+    // A znode that this client has given up, and is still deleting, would pass for another contender.
+    const cleanUp = internalsOf(client).cleanUp;
+    if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
+    const doubted = this.#hasLooked ? [] : this.#nodes.filter((node) => wasTaken(client, node));
+    this.#hasLooked = true;
+    if (doubted.length === 0) return false;
+    flushBatcher(client);
+    return (await Promise.all(doubted.map((node) => isTaken(client, node, signal)))).includes(true);
+  }
+
+  /** False if the server is too busy. */
+  async #create(signal: AbortSignal): Promise<boolean> {
+    const [nodes, { batcher }] = [this.#nodes, this.#options];
+    for (const node of nodes) node.noteJoining();
+    try {
+      if (batcher === undefined) {
+        flushBatcher(this.#client);
+        await nodes[0]?.join(this.#options, signal);
+      } else await this.#joinBatched(batcher, signal);
+      return true;
+    } catch (error) {
+      for (const node of nodes) node.leave();
+      if (hasCode(error, 'THROTTLED_OP')) return false;
+      throw error;
+    }
+  }
+
+  async #joinBatched(batcher: Batcher, signal: AbortSignal): Promise<void> {
+    const lines = this.#nodes;
+    const joined = await batcher.join({ lines, options: this.#options, signal, wake: this.#loop.wake });
+    for (const [index, { znode, isAlone }] of joined.entries()) lines[index]?.noteJoined(znode, isAlone);
+  }
+
+  /** Those of the first line that has any. `lost`: one of our znodes is not in its line. */
+  async #findPredecessors({ signal }: LockCall): Promise<Predecessors | 'none' | 'lost'> {
+    for (const node of this.#nodes) {
+      if (node.isFirst) continue;
+      const names = await node.predecessors(signal);
+      if (names === undefined) return 'lost';
+      if (names.length > 0) return { node, names };
+    }
+    return 'none';
+  }
+
+  async #watch({ node, names }: Predecessors, { signal }: LockCall): Promise<Next<never>> {
+    if (!(await node.watch(names, signal))) return this.#startOver();
+    const { newPatience } = this.#options;
+    if (this.#nodes.length === 1 || newPatience === undefined) return SLEEP;
+    this.#patience ??= newPatience();
+    if (!(await this.#patience.isOver(node, signal))) return sleepFor(this.#patience.pauseMs);
+    await this.#stepAside(node);
+    return SLEEP;
+  }
+
+  /** Leaves all other lines. */
+  async #stepAside(kept: LockNode): Promise<void> {
+    const others = this.#nodes.filter((node) => node !== kept);
+    this.#whole = this.#nodes;
+    this.#nodes = [kept];
+    for (const node of others) node.endCall();
+    await Promise.all(others.map((node) => node.leave())).catch(this.#options.report);
+  }
+
+  async #confirmAndGrant({ signal, mayWait }: LockCall): Promise<Next<Ownership[]>> {
+    if (this.#whole !== undefined) return this.#startOver();
+    const nodes = this.#nodes;
+    if (!nodes.every(isConfirmed)) {
+      const areThere = await Promise.all(nodes.map(({ znode }) => znode?.confirm({ signal })));
+      if (!areThere.every(Boolean)) return this.#startOver();
+    }
+    if (this.#options.batcher !== undefined) await this.#options.batcher.whenMayGrant();
+    // An earlier caller may have lost its place meanwhile.
+    if (!nodes.every(isConfirmed) || LockNode.takePlaces(nodes, mayWait) !== 'taken') return AGAIN;
+    const handles = nodes.map(({ znode }) => znode?.grant()).filter((handle) => handle !== undefined);
+    if (handles.length < nodes.length) return this.#startOver();
+    if (!mayWait) for (const node of nodes) noteFree(this.#client, node);
+    return handles.every((handle) => handle.isHeld()) ? done(handles) : PAUSE;
+  }
+
+  async #startOver(): Promise<Next<never>> {
+    if (this.#whole !== undefined) {
+      this.#nodes = this.#whole;
+      this.#whole = undefined;
+      this.#patience?.noteReturn();
+      for (const node of this.#nodes) node.beginCall();
+    }
+    await this.leave().catch(this.#options.report);
+    return AGAIN;
+  }
+}
+
+const isConfirmed = ({ znode }: LockNode): boolean => znode?.isConfirmed ?? false;
+
+/** Past this length of all their paths, the locks are forgotten. That costs each a refused join. */
+const CHARACTERS_MAX = 1_000_000;
+
+/**
+ * The locks that a client found taken at its last call that may not wait. Its next such call looks before it joins.
+ *
+ * A refused caller's znode stays for a round trip, and passes for a holder meanwhile. If calls came faster than that,
+ * each would be refused for the one before it. A look leaves no znode, so the line runs empty, and the next caller wins.
+ * Other locks are joined without a look, which saves a free lock a round trip.
+ */
+const takenLocks = new WeakMap<object, { readonly keys: Set<string>; characters: number }>();
+
+/** The views of a client share their workload. A program may make one for each call, as `withSession` does. */
+const takenOf = (client: CuratorFramework) =>
+  getOrCreate(takenLocks, workloadOf(client), () => ({ keys: new Set<string>(), characters: 0 }));
+
+/** A lock may be free for readers, and taken for writers. */
+const keyOf = ({ namespace }: CuratorFramework, { naming }: NamedLock): string =>
+  `${naming.lineName}${namespace}${naming.key}`;
+
+const wasTaken = (client: CuratorFramework, lock: NamedLock): boolean => takenOf(client).keys.has(keyOf(client, lock));
+
+function noteTaken(client: CuratorFramework, lock: NamedLock): void {
+  const [taken, key] = [takenOf(client), keyOf(client, lock)];
+  if (taken.keys.has(key)) return;
+  if (taken.characters > CHARACTERS_MAX) {
+    taken.keys.clear();
+    taken.characters = 0;
+  }
+  taken.keys.add(key);
+  taken.characters += key.length;
+}
+
+function noteFree(client: CuratorFramework, lock: NamedLock): void {
+  const [taken, key] = [takenOf(client), keyOf(client, lock)];
+  if (taken.keys.delete(key)) taken.characters -= key.length;
+}
+
+/** Whether a new contender would have a predecessor. One round trip, and no write. */
+async function isTaken(client: CuratorFramework, { path, naming }: NamedLock, signal: AbortSignal): Promise<boolean> {
+  try {
+    // Without the sync, a follower could show a holder whose release the program already knows of.
+    const [, children] = await Promise.all([client.sync(path, { signal }), childrenOf(client, path, { signal })]);
+    const blocks = (name: string) => naming.lineName !== '__READ__' || lineNameOf(name) !== '__READ__';
+    return naming.lineUp(children).names.some(blocks);
+  } catch (error) {
+    if (signal.aborted || isOutage(error)) throw error;
+    // The join meets any lasting error, and knows what to do about it.
+    return false;
+  }
+}
+
+/**
+ * The batcher of each client that has one. `lockManager` and shards hand it in, and `lockManager` also the patience of
+ * a list. So the bundle of a mutex or an election has neither.
+ */
+export const batchers = new WeakMap<CuratorFramework, Batcher>();
+
+export const flushBatcher = (client: CuratorFramework): void => batchers.get(client)?.flush();
+
+/** See `lock-batcher.ts`. */
+export interface Batcher {
+  /** One attempt, in the order of `lines`. If it rejects, no znode stays behind. A sent request outlasts the signal. */
+  join(joiner: Joiner): Promise<Joined[]>;
+  /** Sends what waits for the end of the turn, so that the client's next request comes after it. */
+  flush(): void;
+  /** Many grants that share a reply, or need none, would not let the event loop turn. Each awaits this first. */
+  whenMayGrant(): Promise<void>;
+}
+
+/** A contender that joins one line or several. */
+export interface Joiner {
+  readonly lines: readonly LockNode[];
+  readonly options: ContenderOptions;
+  readonly signal: AbortSignal;
+  /** Called when its znodes are no longer new. */
+  readonly wake: () => void;
+}
+
+export interface Joined {
+  readonly znode: OwnedZnode;
+  /** Whether the server has shown it as the only child of its folder. */
+  readonly isAlone: boolean;
+}
+
+/** See `list-patience.ts`. */
+export interface ContenderPatience {
+  /** Whether the list must step aside, and wait only in this line. */
+  isOver(node: LockNode, signal: AbortSignal): Promise<boolean>;
+  /** How long until {@link isOver} should be asked again. */
+  readonly pauseMs: number;
+  /** The list joins all its lines again. */
+  noteReturn(): void;
 }

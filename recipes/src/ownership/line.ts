@@ -12,26 +12,39 @@
  * release of the first then grants without a request.
  */
 
-import { type CuratorFramework, hasCode, joinPath, parentOf } from 'zookeeper-client-ts';
+import { type CuratorFramework, EventType, hasCode, joinPath, parentOf, type WatchedEvent } from 'zookeeper-client-ts';
 import { ChurnMap, getOrCreate, internalsOf, unlessAborted } from 'zookeeper-client-ts/internal';
 import { type Children, listExisting, NO_CHILDREN } from '../requests/listing.ts';
 import { areGone } from '../requests/reader.ts';
+import { removeWatch } from '../waiting/one-shot-watches.ts';
 import { CallOrder } from './call-order.ts';
-import { isBefore, type LineUp, mayDowngrade } from './contender-names.ts';
-import { KnownList, type Named } from './known-list.ts';
-import { byCzxids, hasLateNumber, needsCzxids } from './line-order.ts';
+import {
+  byCzxids,
+  hasLateNumber,
+  isBefore,
+  type LineName,
+  type LineUp,
+  lineNameOf,
+  mayDowngrade,
+  needsCzxids,
+} from './contender-names.ts';
 import type { Naming } from './naming.ts';
-import type { OwnedZnode } from './owned-znode.ts';
-import type { SiblingWatch } from './sibling-watch.ts';
+import type { Cover, OwnedZnode } from './owned-znode.ts';
 
 /** A waiter's place in the line. */
 export interface Place {
-  /** The contenders to wait for, nearest first; none if it is our turn. Undefined if our znode is not in the line. */
+  /** The contenders to wait for, nearest first; none if we are first. Undefined if our znode is not in the line. */
   predecessors(signal: AbortSignal): Promise<readonly string[] | undefined>;
   /** The server has said that a predecessor is gone, or it is a neighbour that was given up. */
   noteGone(name: string): void;
   /** It waits no longer. */
   leave(outcome: { readonly isGranted: boolean }): void;
+}
+
+/** A contender, as far as the order needs it. */
+interface Named {
+  readonly name: string;
+  readonly lineName: LineName;
 }
 
 interface Waiter extends Named {
@@ -271,8 +284,112 @@ export class Line {
     if (this.#ours.size > 2 * this.#waiting.length + FORMER_WAITERS_MAX) this.#dropFormerWaiters(() => true);
     if (!isGranted) return;
     this.#list?.noteGranted(waiter);
-    // List now, so that our next waiter knows its predecessors before its turn.
+    // List now, so that our next waiter knows its predecessors before it is first.
     const next = this.#waiting[0];
     if (next !== undefined && !this.#list?.has(next.name) && this.#listing === undefined) void this.list();
   }
 }
+
+/** A list of contenders, minus those that are known to have left since. */
+class KnownList {
+  /** In grant order. */
+  readonly names: readonly string[];
+  readonly strangers: readonly string[];
+  readonly #places = new Map<string, number>();
+  /** For each contender, the index of the nearest earlier one that is not a reader, or -1. */
+  readonly #beforeReader: number[] = [];
+  /** By index. */
+  readonly #isGone: boolean[] = [];
+  /** All contenders before this index have left. */
+  #front = 0;
+
+  constructor({ names, strangers }: LineUp) {
+    this.names = names;
+    this.strangers = strangers;
+    let nearest = -1;
+    for (const name of names) {
+      const place = this.#beforeReader.push(nearest) - 1;
+      const lineName = lineNameOf(name);
+      this.#places.set(name, place);
+      if (lineName !== '__READ__') nearest = place;
+    }
+  }
+
+  /** The first contender that may still exist. */
+  get first(): string | undefined {
+    return this.names.find((_name, place) => place >= this.#front && !this.#isGone[place]);
+  }
+
+  has(name: string): boolean {
+    return this.#places.has(name);
+  }
+
+  noteGone(name: string): void {
+    const place = this.#places.get(name);
+    if (place !== undefined) this.#isGone[place] = true;
+  }
+
+  noteGranted({ name, lineName }: Named): void {
+    // Other readers may be in front of a reader.
+    if (lineName !== '__READ__') this.#front = Math.max(this.#front, this.#places.get(name) ?? 0);
+  }
+
+  /** Up to `max` contenders that block a listed one, nearest first. Readers don't block readers. */
+  predecessorsOf({ name, lineName }: Named, max: number): string[] {
+    const predecessors: string[] = [];
+    for (let place = this.#places.get(name) ?? 0; predecessors.length < max;) {
+      place = lineName === '__READ__' ? (this.#beforeReader[place] ?? -1) : place - 1;
+      if (place < this.#front) break;
+      const other = this.names[place];
+      if (other !== undefined && !this.#isGone[place]) predecessors.push(other);
+    }
+    return predecessors;
+  }
+}
+
+/**
+ * The child watch that comes with a contender's first list. It also fires when the contender's own znode is deleted, so
+ * a lock that nobody else asks for needs no request to watch that znode.
+ */
+export class SiblingWatch implements Cover {
+  /** Called when a child has come or gone. */
+  onChange: (() => void) | undefined;
+  readonly #client: CuratorFramework;
+  readonly #path: string;
+  #phase: { readonly kind: 'requested' | 'unwanted' | 'fired' } | { readonly kind: 'set'; readonly list: KnownList } =
+    REQUESTED;
+
+  constructor(client: CuratorFramework, path: string) {
+    this.#client = client;
+    this.#path = path;
+  }
+
+  /** Whether the list has shown this child, and no child has come or gone since. */
+  shows(name: string): boolean {
+    return this.#phase.kind === 'set' && this.#phase.list.has(name);
+  }
+
+  onList(list: KnownList): void {
+    if (this.#phase.kind === 'unwanted') this.#remove();
+    else if (this.#phase.kind === 'requested') this.#phase = { kind: 'set', list };
+  }
+
+  /** @param leaving the znode that the contender is about to delete. If the list shows it, that uses the watch up. */
+  stop(leaving = ''): void {
+    if (this.#phase.kind === 'requested') this.#phase = { kind: 'unwanted' };
+    else if (this.#phase.kind === 'set' && !this.shows(leaving)) this.#remove();
+  }
+
+  readonly watcher = ({ type }: WatchedEvent): void => {
+    if (type === EventType.None) return;
+    this.#phase = FIRED;
+    this.onChange?.();
+  };
+
+  #remove(): void {
+    removeWatch(this.#client, this.#path, this.watcher);
+  }
+}
+
+const REQUESTED = { kind: 'requested' } as const;
+const FIRED = { kind: 'fired' } as const;

@@ -1,6 +1,6 @@
 /**
  * When a list of names steps aside. It waits in all its lines, so it holds up its free names. If the line that it waits
- * for does not move, it leaves the others, and joins all again at its turn. That also ends a deadlock with a holder that
+ * for does not move, it leaves the others, and joins all again once it is first there. That also ends a deadlock with a holder that
  * asks for another of its names.
  *
  * What must always hold:
@@ -11,6 +11,7 @@
 import { type CuratorFramework, joinPath } from 'zookeeper-client-ts';
 import { getOrCreate, unlessAborted } from 'zookeeper-client-ts/internal';
 import { AcquireTimeoutError } from '../call/acquire-timeout.ts';
+import type { ContenderPatience } from './contender.ts';
 import type { Line } from './line.ts';
 import type { LockNode } from './lock-node.ts';
 
@@ -30,7 +31,7 @@ interface Front {
 const looks = new WeakMap<Line, { at: number; front?: Front; reading?: Promise<Front> }>();
 
 /** That of one call. */
-export class ListPatience {
+export class ListPatience implements ContenderPatience {
   readonly #client: CuratorFramework;
   readonly #beganAt: number;
   /** The contenders for which it has stepped aside. */
@@ -49,7 +50,6 @@ export class ListPatience {
     this.#lookAt = this.#beganAt + LOOK_MS;
   }
 
-  /** How long until {@link isOver} should be asked again. */
   get pauseMs(): number {
     return Math.max(0, Math.ceil(this.#lookAt - this.#client.clock.now()));
   }
@@ -61,12 +61,9 @@ export class ListPatience {
     this.#lookAt = now + LOOK_MS;
   }
 
-  /**
-   * Whether the list must step aside, and wait only in this line.
-   * @throws AcquireTimeoutError if it has done that too often
-   */
+  /** @throws AcquireTimeoutError if the list has stepped aside too often */
   async isOver(node: LockNode, signal: AbortSignal): Promise<boolean> {
-    // Otherwise many lists with one stuck name would each hold up a busy name in turn.
+    // Otherwise many lists with one stuck name would hold up a busy name one after the other.
     const isNextLine = this.#lookedAt !== undefined && this.#lookedAt !== node;
     if (this.pauseMs > 0 && !isNextLine) return false;
     this.#lookedAt = node;

@@ -1,6 +1,7 @@
 /**
- * How the contenders of one client join and leave their lines when names are many, and mostly new. A new folder and its
- * first znode are made in one transaction, whose success proves that the lock was free. The release deletes both.
+ * How the contenders of `lockManager` and of shards join and leave their lines. Their names are many, and mostly new. A new
+ * folder and its first znode are made in one transaction, whose success proves that the lock was free. The release
+ * deletes both. {@link KnownFolder} guesses which folders are new, and {@link DeferredWatch} spares a short hold its watch.
  *
  * The joins of one turn of the event loop share transactions, and so do its releases.
  *
@@ -10,45 +11,27 @@
  * - Nobody fails for another's sake: after a refusal, each goes alone.
  */
 
-import { type CuratorFramework, hasCode, isZooKeeperError } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, isZooKeeperError, type Timer } from 'zookeeper-client-ts';
 import {
   bookkeeping,
+  ChurnMap,
   type CreatedBatch,
   type EphemeralBatches,
   getOrCreate,
   internalsOf,
   isOutage,
   type NewChild,
+  startOwnTimer,
 } from 'zookeeper-client-ts/internal';
 import { type BatchLimits, toBatches } from '../requests/batches.ts';
 import { mayReadTogether, tryReadTogether } from '../requests/reader.ts';
+import { turnToStart } from '../waiting/starts.ts';
 import { TurnBatches } from '../waiting/turn-batches.ts';
-import { DeferredWatch, NewZnodes } from './deferred-watch.ts';
+import { type Batcher, batchers, type ContenderOptions, type Joined, type Joiner } from './contender.ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
-import { type KnownFolder, KnownFolders } from './known-folders.ts';
 import type { Line } from './line.ts';
-import type { Naming } from './naming.ts';
-import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
-
-export interface JoinOptions extends OwnedZnodeOptions, Partial<Pick<NewChild, 'data' | 'creator'>> {
-  /** Whether another client probably stands in the line. It spares a batch the refusal of a wrong guess. */
-  readonly isContended?: (() => boolean) | undefined;
-}
-
-/** A contender that joins one line or several. */
-export interface Joiner {
-  readonly lines: readonly { readonly path: string; readonly line: Line; readonly naming: Naming }[];
-  readonly options: JoinOptions;
-  readonly signal: AbortSignal;
-  /** Called when its znodes are no longer new. */
-  readonly wake: () => void;
-}
-
-export interface Joined {
-  readonly znode: OwnedZnode;
-  /** Whether the server has shown it as the only child of its folder. */
-  readonly isAlone: boolean;
-}
+import { type Cover, OwnedZnode } from './owned-znode.ts';
+import { LeaseWatch } from './ownership.ts';
 
 interface Join extends Joiner {
   readonly resolve: (joined: Joined[]) => void;
@@ -71,39 +54,32 @@ interface Leave {
   readonly resolve: (deleted: Promise<void> | undefined) => void;
 }
 
-/** About sixty names. With more, client and server would take turns instead of working at the same time. */
+/** About sixty names. With more, client and server would alternate instead of working at the same time. */
 const TRANSACTION_BYTES_MAX = 14 * 1024;
 /** What the operations for a znode and its folder take, besides paths and data. */
 const ZNODE_BYTES = 200;
 const FUTILE_ATTEMPTS_MAX = 10;
 
-const batchers = new WeakMap<CuratorFramework, LockBatcher>();
-
-export class LockBatcher {
+export class LockBatcher implements Batcher {
   readonly #client: CuratorFramework;
-  readonly #ephemerals: EphemeralBatches;
+  readonly #ephemeralBatches: EphemeralBatches;
   readonly #folders = new KnownFolders();
   readonly #newZnodes: NewZnodes;
   readonly #batches: TurnBatches;
   #joins: Join[] = [];
   #leaves: Leave[] = [];
 
-  private constructor(client: CuratorFramework, ephemerals: EphemeralBatches) {
+  private constructor(client: CuratorFramework) {
     this.#client = client;
-    this.#ephemerals = ephemerals;
+    this.#ephemeralBatches = internalsOf(bookkeeping(client)).ephemeralBatches;
     this.#newZnodes = new NewZnodes(client);
-    this.#batches = new TurnBatches(client, () => this.#flush());
+    this.#batches = new TurnBatches(client, () => this.flush());
   }
 
-  static of(client: CuratorFramework): LockBatcher {
-    return getOrCreate(
-      batchers,
-      client,
-      () => new LockBatcher(client, internalsOf(bookkeeping(client)).ephemeralBatches),
-    );
+  static of(client: CuratorFramework): Batcher {
+    return getOrCreate(batchers, client, () => new LockBatcher(client));
   }
 
-  /** One attempt, in the order of `lines`. If it rejects, no znode stays behind. A sent request outlasts the signal. */
   join({ lines, options, signal, wake }: Joiner): Promise<Joined[]> {
     return new Promise((resolve, reject) => {
       this.#joins.push({ lines, options, signal, wake, resolve, reject, futileAttempts: 0, folders: [] });
@@ -111,13 +87,11 @@ export class LockBatcher {
     });
   }
 
-  /** Sends what waits for the end of the turn, so that the client's next request comes after it. */
-  static flush(client: CuratorFramework): void {
-    const batcher = batchers.get(client);
-    if (batcher !== undefined) batcher.#flush();
+  whenMayGrant(): Promise<void> {
+    return turnToStart(this.#client.clock);
   }
 
-  #flush(): void {
+  flush(): void {
     const [joins, leaves] = [this.#joins, this.#leaves];
     this.#joins = [];
     this.#leaves = [];
@@ -168,7 +142,7 @@ export class LockBatcher {
     const { stateChanges } = internalsOf(this.#client);
     let replies: [CreatedBatch, ReadonlySet<string> | undefined];
     try {
-      const creating = this.#ephemerals.create(children);
+      const creating = this.#ephemeralBatches.create(children);
       const listing = toRead.length === 0 ? undefined : this.#findOnlyChildren(toRead);
       replies = await this.#batches.pass(Promise.all([creating, listing]), joins.length);
     } catch (error) {
@@ -224,7 +198,7 @@ export class LockBatcher {
   }
 
   /** Settles as `deleteNowOrLater` does. */
-  #leave(path: string, known: KnownFolder, { isContended }: JoinOptions): Promise<void> {
+  #leave(path: string, known: KnownFolder, { isContended }: ContenderOptions): Promise<void> {
     if (isContended?.()) known.noteContended();
     return new Promise((resolve) => {
       this.#leaves.push({ path, known, resolve });
@@ -234,12 +208,12 @@ export class LockBatcher {
 
   async #sendLeaves(leaves: readonly Leave[]): Promise<void> {
     const client = this.#client;
-    const emptied = leaves.filter(({ known }) => this.#ephemerals.mayDeleteFolders && known.leave());
+    const emptied = leaves.filter(({ known }) => this.#ephemeralBatches.mayDeleteFolders && known.leave());
     const paths = leaves.map(({ path }) => path);
     const folders = emptied.map(({ known }) => known.path);
     try {
       await this.#batches.pass(
-        this.#ephemerals.delete(paths, folders, internalsOf(client).operationTimeoutMs),
+        this.#ephemeralBatches.delete(paths, folders, internalsOf(client).operationTimeoutMs),
         leaves.length,
       );
       for (const { resolve } of leaves) resolve(undefined);
@@ -260,7 +234,7 @@ export class LockBatcher {
     const keep = (error: unknown) => known.note(!hasCode(error, 'NO_NODE'));
     await Promise.all([
       deleted,
-      this.#ephemerals.delete([], [known.path], internalsOf(this.#client).operationTimeoutMs).catch(keep),
+      this.#ephemeralBatches.delete([], [known.path], internalsOf(this.#client).operationTimeoutMs).catch(keep),
     ]);
   }
 }
@@ -288,3 +262,158 @@ const LEAVES: BatchLimits<Leave> = {
   weightOf: ({ path }) => 2 * path.length + ZNODE_BYTES,
   weightMax: TRANSACTION_BYTES_MAX,
 };
+
+/** For each of two generations. */
+const FOLDERS_MAX = 2_048;
+/** Longer paths are not remembered, so that their number also limits their memory. */
+const PATH_LENGTH_MAX = 1_024;
+/**
+ * A name that keeps coming keeps its folder, until the server removes it. Other clients make a missing folder and their
+ * znode in separate requests, and give up after ten attempts.
+ */
+const DELETIONS_MAX = 4;
+
+/**
+ * What a client guesses of the folders of its lock names: whether one exists, and whether to delete it. A wrong guess
+ * costs a round trip, and is never unsafe: the server refuses to make a folder twice, or to delete one with children.
+ *
+ * What must always hold: only a folder that this client has made is deleted. Others may have a program's ACL or data.
+ */
+class KnownFolder {
+  readonly path: string;
+  #state: 'missing' | 'ours' | 'foreign' = 'missing';
+  /** Ours, with those that are being created. */
+  #znodes = 0;
+  #deletions = 0;
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  /** Counts a znode whose create is sent now. Returns whether that must make the folder. */
+  enter(): boolean {
+    this.#znodes++;
+    if (this.#state !== 'missing') return false;
+    this.#state = 'ours';
+    return true;
+  }
+
+  /** That create has failed. @param madeFolder what {@link enter} has returned */
+  undoEnter(madeFolder: boolean): void {
+    this.#znodes--;
+    if (madeFolder) this.#state = 'missing';
+  }
+
+  /** Counts a znode whose delete is sent now. Returns whether that should delete the folder. */
+  leave(): boolean {
+    if (--this.#znodes > 0 || this.#state !== 'ours' || this.#deletions === DELETIONS_MAX) return false;
+    this.#state = 'missing';
+    this.#deletions++;
+    return true;
+  }
+
+  /** Another client has a znode in it, so it can be neither made nor deleted. */
+  noteContended(): void {
+    this.#state = 'foreign';
+  }
+
+  /** The server has said whether it exists. */
+  note(exists: boolean): void {
+    if (!exists) this.#state = 'missing';
+    else if (this.#state === 'missing') this.#state = 'foreign';
+  }
+}
+
+/** The folders that were used last. Any other is taken to be missing. */
+class KnownFolders {
+  #recent = new Map<string, KnownFolder>();
+  #older = new Map<string, KnownFolder>();
+
+  at(path: string): KnownFolder {
+    if (path.length > PATH_LENGTH_MAX) return new KnownFolder(path);
+    let folder = this.#recent.get(path);
+    if (folder !== undefined) return folder;
+    folder = this.#older.get(path) ?? new KnownFolder(path);
+    if (this.#recent.size === FOLDERS_MAX) [this.#older, this.#recent] = [this.#recent, new Map()];
+    this.#recent.set(path, folder);
+    return folder;
+  }
+}
+
+const NEW_MS = 20;
+
+/**
+ * Spares a short hold the request that would watch its znode. A znode that the server has just created counts as
+ * confirmed for up to {@link NEW_MS}, and gets its watch then, or at the first doubt about the connection. So a deletion
+ * by hand is noticed that much later. The end of a session is not: the lease guards against that.
+ */
+class DeferredWatch implements Cover {
+  onChange: (() => void) | undefined;
+  readonly #all: NewZnodes;
+  readonly #onEnd: () => void;
+  readonly #stateChanges: number;
+
+  /** @param stateChanges those of the client before the create was sent */
+  constructor(all: NewZnodes, stateChanges: number, onEnd: () => void) {
+    this.#all = all;
+    this.#stateChanges = stateChanges;
+    this.#onEnd = onEnd;
+    all.add(this);
+  }
+
+  shows(): boolean {
+    return this.#all.has(this) && internalsOf(this.#all.client).stateChanges === this.#stateChanges;
+  }
+
+  stop(): void {
+    this.#all.delete(this);
+  }
+
+  tellEnd(): void {
+    this.onChange?.();
+    this.#onEnd();
+  }
+}
+
+/** The new znodes of one client. They share a timer, which exists only while there is one. */
+class NewZnodes {
+  readonly client: CuratorFramework;
+  readonly #all = new ChurnMap<DeferredWatch, true>();
+  /** Present while there are any. */
+  #ends: { readonly timer: Timer; readonly stopWatching: () => void } | undefined;
+
+  constructor(client: CuratorFramework) {
+    this.client = client;
+  }
+
+  add(deferred: DeferredWatch): void {
+    this.#all.set(deferred, true);
+    this.#ends ??= {
+      timer: startOwnTimer(this.client.clock, NEW_MS, this.#endAll),
+      // This also keeps the lease's timer, which each of many short holds would otherwise start and stop.
+      stopWatching: LeaseWatch.of(this.client).add(this.#endAll),
+    };
+  }
+
+  has(deferred: DeferredWatch): boolean {
+    return this.#all.has(deferred);
+  }
+
+  delete(deferred: DeferredWatch): void {
+    this.#all.delete(deferred);
+    if (this.#all.size === 0) this.#stop();
+  }
+
+  #stop(): void {
+    this.#ends?.timer.cancel();
+    this.#ends?.stopWatching();
+    this.#ends = undefined;
+  }
+
+  readonly #endAll = (): void => {
+    const ended = [...this.#all.keys()];
+    this.#all.clear();
+    this.#stop();
+    for (const deferred of ended) deferred.tellEnd();
+  };
+}

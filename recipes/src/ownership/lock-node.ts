@@ -1,12 +1,15 @@
 /** A contender in one line, from the start of an acquire: its znode, its place, and its watches on its predecessors. */
-import type { CuratorFramework } from 'zookeeper-client-ts';
+
+import { type CuratorFramework, EventType, hasCode, joinPath, nameOf } from 'zookeeper-client-ts';
+import { NO_SESSION, toHex } from 'zookeeper-client-ts/internal';
+import { type FirstInLine, shorten, toContender } from '../call/acquire-timeout.ts';
+import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { OrderedCall } from './call-order.ts';
-import { Line, type Place } from './line.ts';
-import type { Joined } from './lock-batcher.ts';
+import { isProtected, lineNameOf, SEMAPHORE_MUTEX } from './contender-names.ts';
+import { Line, type Place, SiblingWatch } from './line.ts';
 import type { Naming } from './naming.ts';
 import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
-import { PredecessorWatch } from './predecessor-watch.ts';
-import { SiblingWatch } from './sibling-watch.ts';
+import { type Wait, WaitNotice } from './wait-notice.ts';
 
 interface LockNodeParts {
   readonly client: CuratorFramework;
@@ -32,7 +35,7 @@ export class LockNode {
   readonly #handsOver: boolean;
   readonly #wake: () => void;
   readonly #callNumber: number | undefined;
-  #caller: OrderedCall | undefined;
+  #call: OrderedCall | undefined;
   /** It is kept during outages and while we own. */
   #znode: OwnedZnode | undefined;
   /** Present while our znode waits. */
@@ -61,7 +64,7 @@ export class LockNode {
 
   /** Later callers of this client wait for this one, until {@link endCall}. */
   beginCall(): void {
-    if (this.#callNumber !== undefined) this.#caller ??= new OrderedCall(this.line.calls, this.#callNumber, this.#wake);
+    if (this.#callNumber !== undefined) this.#call ??= new OrderedCall(this.line.calls, this.#callNumber, this.#wake);
   }
 
   get znode(): OwnedZnode | undefined {
@@ -70,14 +73,15 @@ export class LockNode {
 
   /** False while an earlier caller of this client has yet to ask for its znode, or may have to ask again. */
   mayJoin(): boolean {
-    return this.#caller?.mayJoin() ?? true;
+    return this.#call?.mayJoin() ?? true;
   }
 
   noteJoining(): void {
-    this.#caller?.noteJoining();
+    this.#call?.noteJoining();
   }
 
-  noteJoined({ znode, isAlone }: Joined): void {
+  /** @param isAlone whether the server has shown it as the only child of its folder */
+  noteJoined(znode: OwnedZnode, isAlone: boolean): void {
     this.#znode = znode;
     this.#isFirst = isAlone;
   }
@@ -103,7 +107,7 @@ export class LockNode {
     let isBehind = true;
     for (const node of nodes) {
       const znode = node.#znode;
-      const order = znode?.isOfThisSession ? (node.#caller?.compare(znode) ?? 'behind') : undefined;
+      const order = znode?.isOfThisSession ? (node.#call?.compare(znode) ?? 'behind') : undefined;
       if (order === undefined || order === 'ahead') return 'lost';
       isBehind &&= order === 'behind';
     }
@@ -115,7 +119,7 @@ export class LockNode {
   #takePlace(isBehind: boolean, mayWait: boolean): boolean {
     const znode = this.#znode;
     if (znode === undefined) return false;
-    this.#caller?.noteJoined(znode, isBehind);
+    this.#call?.noteJoined(znode, isBehind);
     if (!isBehind || (!mayWait && this.#awaitsOvertaker(znode))) return false;
     // A free lock that nobody else here asks for needs no place.
     if (!this.#isFirst || !this.line.isForOne)
@@ -125,7 +129,7 @@ export class LockNode {
 
   /** A later caller that is about to make way must not pass for a holder. */
   #awaitsOvertaker(znode: OwnedZnode): boolean {
-    if (this.#caller === undefined) return false;
+    if (this.#call === undefined) return false;
     const overtakers = this.line.calls.overtakersOf(znode);
     for (const other of overtakers) this.#overtakers = (this.#overtakers ?? new Map()).set(other.name, other);
     if (overtakers[0] !== undefined) this.#listenTo(overtakers[0]);
@@ -145,7 +149,7 @@ export class LockNode {
     return this.#isFirst;
   }
 
-  /** The contenders to wait for, nearest first; none if it is our turn. Undefined if our znode is not in the line. */
+  /** The contenders to wait for, nearest first; none if we are first. Undefined if our znode is not in the line. */
   async predecessors(signal: AbortSignal): Promise<readonly string[] | undefined> {
     for (let place = this.#place; place !== undefined && place === this.#place;) {
       const predecessors = await place.predecessors(signal);
@@ -179,7 +183,7 @@ export class LockNode {
     const znode = this.#znode;
     this.#znode = undefined;
     this.stopWaiting({ isGranted: false });
-    this.#caller?.noteAbsent();
+    this.#call?.noteAbsent();
     return znode?.delete();
   }
 
@@ -194,7 +198,83 @@ export class LockNode {
 
   /** Later callers no longer wait for this one. Call it before the last {@link leave}, or they would join again too. */
   endCall(): void {
-    this.#caller?.end();
-    this.#caller = undefined;
+    this.#call?.end();
+    this.#call = undefined;
+  }
+}
+
+/**
+ * A waiter's watches on the contenders that block it. It watches at most two, so a release wakes two waiters and not
+ * the herd. It uses getData, which unlike exists sets no watch on a missing znode.
+ */
+class PredecessorWatch {
+  readonly #client: CuratorFramework;
+  readonly #path: string;
+  readonly #hasPlainName: boolean;
+  readonly #onChange: (gone: string | undefined) => void;
+  readonly #watches: OneShotWatches;
+  readonly #notice: WaitNotice;
+  /** For each watched predecessor, its description for the log. */
+  readonly #descriptions = new Map<string, () => Wait>();
+
+  /** @param onChange called when a watch is used up, with the predecessor's name if it is gone */
+  constructor(
+    client: CuratorFramework,
+    path: string,
+    { hasPlainName }: Pick<Naming, 'hasPlainName'>,
+    onChange: (gone: string | undefined) => void,
+  ) {
+    this.#client = client;
+    this.#path = path;
+    this.#hasPlainName = hasPlainName;
+    this.#onChange = onChange;
+    this.#notice = new WaitNotice(client, path);
+    this.#watches = new OneShotWatches(client, ({ type, path }) => {
+      this.#descriptions.delete(nameOf(path));
+      onChange(type === EventType.NodeDeleted ? nameOf(path) : undefined);
+    });
+  }
+
+  /** Watches those that are not watched yet. @param names nearest first */
+  async watch(names: readonly string[], signal: AbortSignal): Promise<void> {
+    await Promise.all(names.map((name) => this.#watchOne(name, signal)));
+    const describe = this.#descriptions.get(names[0] ?? '');
+    if (describe !== undefined) this.#notice.waitFor(describe);
+  }
+
+  stop(): void {
+    this.#notice.stop();
+    this.#watches.removeAll();
+  }
+
+  async #watchOne(name: string, signal: AbortSignal): Promise<void> {
+    const path = joinPath(this.#path, name);
+    if (this.#watches.has(path)) return;
+    try {
+      const { data, stat } = await this.#watches.read(path, (watcher) =>
+        // The predecessor's client may use another compression setting.
+        this.#client.getData(path, { watcher, signal, decompressed: false }),
+      );
+      this.#descriptions.set(name, () => this.#describe(toContender(path, data, stat)));
+    } catch (error) {
+      if (!hasCode(error, 'NO_NODE')) throw error;
+      this.#onChange(name);
+    }
+  }
+
+  #describe({ znode, sessionId, data }: FirstInLine): Wait {
+    const isNameless = data === '' || data === SEMAPHORE_MUTEX;
+    if (sessionId === NO_SESSION)
+      return {
+        what: `behind ${znode}, which is not ephemeral and so stays until somebody deletes it`,
+        hasNoHint: true,
+      };
+    // Java's mutex can be entered again, so a ported program may wait for itself.
+    if (sessionId === this.#client.sessionId) return { what: 'behind another call of this client', hasNoHint: true };
+    const what = `behind ${isNameless ? `the session ${toHex(sessionId)}` : shorten(data)}`;
+    const name = nameOf(znode);
+    if (this.#hasPlainName || isProtected(name)) return { what };
+    const remedy = `give your mutex or election { plainName: '${lineNameOf(name)}' }`;
+    return { what: `${what}, at ${name}. If its library sorts by whole names, it may wait for us too: ${remedy}` };
   }
 }

@@ -5,12 +5,12 @@ import { bookkeeping, internalsOf, PROTECTED_ID, randomUuid } from 'zookeeper-cl
 import { toMarkedUuid } from '../children/marked-uuid.ts';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
 import {
-  LEASES,
+  ENTRY_LOCK,
   type LineName,
   type LineUp,
   lineUp,
+  PERMITS,
   SEMAPHORE_MUTEX,
-  TURNS,
   UnknownContenderError,
 } from './contender-names.ts';
 import { joinUnderPlainName, type PlainNameOption } from './plain-contender.ts';
@@ -50,12 +50,12 @@ export function namingOf(client: CuratorFramework, path: string, options: Naming
   const { lineName, plainName, data, report, isElection = false } = options;
   const checkStrangers: Naming['checkStrangers'] = (strangers, signal) => {
     const reportOthers = (): undefined => {
-      const others = strangers.filter((name) => name !== TURNS && name !== LEASES);
+      const others = strangers.filter((name) => name !== ENTRY_LOCK && name !== PERMITS);
       reportUnknownChildren(report, UnknownContenderError, path, others);
     };
     if (!strangers.some(mayBeRival)) return reportOthers();
-    const hasLease = data === SEMAPHORE_MUTEX;
-    return refuseRivalsOfLine({ client, path, signal }, strangers, { hasLease }).then(reportOthers);
+    const hasPermit = data === SEMAPHORE_MUTEX;
+    return refuseRivalsOfLine({ client, path, signal }, strangers, { hasPermit }).then(reportOthers);
   };
   const isMarked = options.neverDowngrades || isElection;
   const newId = () =>

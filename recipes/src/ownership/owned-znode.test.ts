@@ -4,6 +4,8 @@ import { FakeServers, settle } from '../fake-client.fixture.ts';
 import { OwnedZnode } from './owned-znode.ts';
 import { OwnershipLostError } from './ownership.ts';
 
+const confirmAndGrant = async (znode: OwnedZnode) => ((await znode.confirm()) ? znode.grant() : undefined);
+
 describe('OwnedZnode', () => {
   async function owned() {
     const servers = new FakeServers();
@@ -18,7 +20,7 @@ describe('OwnedZnode', () => {
 
   it('grants with the czxid as token, to the session that owns the znode', async () => {
     const { servers, client, path, znode } = await owned();
-    const ownership = await znode.claim();
+    const ownership = await confirmAndGrant(znode);
     expect(ownership?.isHeld()).toBe(true);
     expect(ownership?.token).toBe(servers.read(path).stat.czxid);
     expect(ownership?.sessionId).toBe(client.sessionId);
@@ -29,13 +31,13 @@ describe('OwnedZnode', () => {
     const { servers, client, path, znode } = await owned();
     client.lose();
     expect(servers.znodes.has(path)).toBe(true);
-    expect(await znode.claim()).toBeUndefined();
+    expect(await confirmAndGrant(znode)).toBeUndefined();
   });
 
   it('grants nothing on a znode that is gone', async () => {
     const { servers, path, znode } = await owned();
     servers.delete(path);
-    expect(await znode.claim()).toBeUndefined();
+    expect(await confirmAndGrant(znode)).toBeUndefined();
   });
 
   it('grants nothing on a znode that was deleted while the answer was on its way', async () => {
@@ -44,7 +46,7 @@ describe('OwnedZnode', () => {
       client.onAnswer = () => undefined;
       if (operation === 'getData') servers.delete(path);
     };
-    expect(await znode.claim()).toBeUndefined();
+    expect(await confirmAndGrant(znode)).toBeUndefined();
   });
 
   it('granted without a look, it asks for the watch at once, and ends if the znode turns out to be gone', async () => {
@@ -119,14 +121,14 @@ describe('OwnedZnode', () => {
 
   it('ends the ownership when somebody else deletes the znode', async () => {
     const { servers, path, znode } = await owned();
-    const ownership = await znode.claim();
+    const ownership = await confirmAndGrant(znode);
     servers.delete(path);
     expect(ownership?.signal.reason).toMatchObject({ reason: 'NODE_DELETED' });
   });
 
   it('still notices the deletion after somebody has written to the znode', async () => {
     const { servers, path, znode } = await owned();
-    const ownership = await znode.claim();
+    const ownership = await confirmAndGrant(znode);
     servers.setData(path, '__REVOKE__');
     await settle();
     expect(ownership?.isHeld()).toBe(true);
@@ -136,29 +138,29 @@ describe('OwnedZnode', () => {
 
   it('ends the ownership when the znode can not be watched again', async () => {
     const { servers, client, path, znode } = await owned();
-    const ownership = await znode.claim();
+    const ownership = await confirmAndGrant(znode);
     client.onAnswer = () => Promise.reject(new Error('not permitted'));
     servers.setData(path, 'x');
     await settle();
     expect(ownership?.signal.reason).toMatchObject({ reason: 'UNVERIFIED' });
   });
 
-  it('has one watch on its znode, however often it is claimed', async () => {
+  it('has one watch on its znode, however often it is granted', async () => {
     const { servers, client, path, znode } = await owned();
     for (let outage = 0; outage < 3; outage++) {
-      expect((await znode.claim())?.isHeld()).toBe(true);
+      expect((await confirmAndGrant(znode))?.isHeld()).toBe(true);
       client.enter('SUSPENDED');
       client.reconnect();
     }
     expect(servers.watches.filter((watch) => watch.path === path)).toHaveLength(1);
   });
 
-  it('a handle of an earlier claim gives nothing back', async () => {
+  it('a handle of an earlier grant gives nothing back', async () => {
     const { servers, client, path, znode } = await owned();
-    const earlier = await znode.claim();
+    const earlier = await confirmAndGrant(znode);
     client.enter('SUSPENDED');
     client.reconnect();
-    const present = await znode.claim();
+    const present = await confirmAndGrant(znode);
     await earlier?.release();
     expect(present?.isHeld()).toBe(true);
     await present?.release();
@@ -167,7 +169,7 @@ describe('OwnedZnode', () => {
 
   it('without a connection, release does not wait: the znode is deleted when there is one again', async () => {
     const { servers, client, path, znode } = await owned();
-    const ownership = await znode.claim();
+    const ownership = await confirmAndGrant(znode);
     client.enter('SUSPENDED');
     await ownership?.release();
     expect(servers.znodes.has(path)).toBe(true);
@@ -178,7 +180,7 @@ describe('OwnedZnode', () => {
 
   it('release stops waiting when the connection breaks', async () => {
     const { client, znode } = await owned();
-    const ownership = await znode.claim();
+    const ownership = await confirmAndGrant(znode);
     client.onAnswer = (operation) => (operation === 'delete' ? new Promise(() => undefined) : undefined);
     const released = ownership?.release();
     await settle();
@@ -188,7 +190,7 @@ describe('OwnedZnode', () => {
 
   it('release passes on that the server refuses to delete the znode', async () => {
     const { client, znode } = await owned();
-    const ownership = await znode.claim();
+    const ownership = await confirmAndGrant(znode);
     const refused = new NoAuthError('not permitted');
     client.onRequest = () => {
       throw refused;
@@ -198,7 +200,7 @@ describe('OwnedZnode', () => {
 
   it('needs no server to be released once the client is closed', async () => {
     const { client, znode } = await owned();
-    const ownership = await znode.claim();
+    const ownership = await confirmAndGrant(znode);
     client.close();
     await ownership?.release();
     expect(client.requests.filter((request) => request.startsWith('delete'))).toEqual([]);

@@ -4,7 +4,7 @@
  * What must always hold:
  * - A grant needs a reply in the znode's own session that shows the znode (CURATOR-604, 620, 653, 696).
  * - A held znode is watched, or its watch is requested, so a deletion by another client ends the ownership. A child
- *   watch on its parent will do, until that fires. A new znode may also go without for a moment (`deferred-watch.ts`).
+ *   watch on its parent will do, until that fires. A new znode may also go without for a moment (`lock-batcher.ts`).
  * - An abandoned znode grants nothing, even while its deletion is pending (CURATOR-678). A late deletion
  *   cannot hit another znode: the name is unique, or the client looks first.
  */
@@ -131,11 +131,6 @@ export class OwnedZnode {
 
   get hasBase(): boolean {
     return this.#base?.isHeld() ?? false;
-  }
-
-  /** {@link confirm}, then {@link grant}. Undefined if there is nothing to be granted. */
-  async claim(options: { signal?: AbortSignal | undefined } = {}): Promise<Ownership | undefined> {
-    return (await this.confirm(options)) ? this.grant() : undefined;
   }
 
   /** Watches the znode itself, unless it is watched. False if it is gone. */

@@ -9,7 +9,7 @@
  * | a semaphore               | `leases/…lease-<seq>`                                             | a line        |
  * | a line                    | see `contender-names.ts`                                          | a semaphore   |
  *
- * A semaphore mutex takes a lease and stands in the line, so it is nobody's rival. Its lease has a marked UUID, and its
+ * A semaphore mutex takes a permit and stands in the line, so it is nobody's rival. Its permit has a marked UUID, and its
  * contender has the data {@link SEMAPHORE_MUTEX}.
  *
  * What must always hold: each side creates its znode before it looks. So of two that come together, one at least sees the other.
@@ -19,15 +19,15 @@ import { childrenOf } from '../requests/listing.ts';
 import {
   isMarked,
   kindOf,
-  LEASES,
   lineNameOf,
   lineUp,
+  PERMITS,
   SEMAPHORE_MUTEX,
   UnknownContenderError,
 } from './contender-names.ts';
 
 const KAZOO_LOCK = /__r?lock__-?[0-9]{9,10}$/;
-const KAZOO_LEASE = /^[0-9a-f]{32}$/;
+const KAZOO_PERMIT = /^[0-9a-f]{32}$/;
 const OWN_PATH = 'Give each its own path';
 
 interface Place {
@@ -37,7 +37,8 @@ interface Place {
 }
 
 /** Whether a child that is no contender needs a closer look. */
-export const mayBeRival = (name: string): boolean => name === LEASES || KAZOO_LOCK.test(name) || KAZOO_LEASE.test(name);
+export const mayBeRival = (name: string): boolean =>
+  name === PERMITS || KAZOO_LOCK.test(name) || KAZOO_PERMIT.test(name);
 
 /**
  * @param strangers the children that are not in the line, listed after our znode was created
@@ -46,21 +47,21 @@ export const mayBeRival = (name: string): boolean => name === LEASES || KAZOO_LO
 export async function refuseRivalsOfLine(
   place: Place,
   strangers: readonly string[],
-  { hasLease }: { readonly hasLease: boolean },
+  { hasPermit }: { readonly hasPermit: boolean },
 ): Promise<void> {
   const { client, path, signal } = place;
   await refuseKazoo(place, strangers);
-  if (hasLease || !strangers.includes(LEASES)) return;
-  const { names } = lineUp(await childrenOf(client, joinPath(path, LEASES), { signal }), 'lease-');
-  const leases = names.filter((name) => !isMarked(name)).map((name) => `${LEASES}/${name}`);
-  if (leases.length > 0) throw toRefusal(path, leases, kindOf['lease-'], OWN_PATH);
+  if (hasPermit || !strangers.includes(PERMITS)) return;
+  const { names } = lineUp(await childrenOf(client, joinPath(path, PERMITS), { signal }), 'lease-');
+  const permits = names.filter((name) => !isMarked(name)).map((name) => `${PERMITS}/${name}`);
+  if (permits.length > 0) throw toRefusal(path, permits, kindOf['lease-'], OWN_PATH);
 }
 
 /**
- * Call it after the leases were asked for. It sends its first request at once.
+ * Call it after the permits were asked for. It sends its first request at once.
  * @throws UnknownContenderError
  */
-export async function refuseRivalsOfLeases(place: Place): Promise<void> {
+export async function refuseRivalsOfPermits(place: Place): Promise<void> {
   const { client, path, signal } = place;
   const children = await childrenOf(client, path, { signal }).catch((error: unknown) =>
     // A semaphore needs permissions only for its two folders.
@@ -69,11 +70,11 @@ export async function refuseRivalsOfLeases(place: Place): Promise<void> {
   const { names, strangers } = lineUp(children, 'lock-');
   await refuseKazoo(place, strangers);
   for (const name of names)
-    if (await lacksLease(place, name)) throw toRefusal(path, [name], kindOf[lineNameOf(name)], OWN_PATH);
+    if (await lacksPermit(place, name)) throw toRefusal(path, [name], kindOf[lineNameOf(name)], OWN_PATH);
 }
 
 /** False if the contender is gone. */
-async function lacksLease({ client, path, signal }: Place, name: string): Promise<boolean> {
+async function lacksPermit({ client, path, signal }: Place, name: string): Promise<boolean> {
   try {
     const { data } = await client.getData(joinPath(path, name), { signal, decompressed: false });
     return data.toString() !== SEMAPHORE_MUTEX;
@@ -89,9 +90,9 @@ async function refuseKazoo({ client, path, signal }: Place, strangers: readonly 
     const remedy = `${OWN_PATH}. A mutex or an election with { plainName: '__lock__' } can share one with kazoo`;
     throw toRefusal(path, locks, "kazoo's Lock or Election", remedy);
   }
-  const leases = strangers.filter((name) => KAZOO_LEASE.test(name));
-  if (leases.length > 0 && (await client.checkExists(`${path}-__lock__`, { signal })) !== undefined)
-    throw toRefusal(path, leases, "kazoo's Semaphore", OWN_PATH);
+  const permits = strangers.filter((name) => KAZOO_PERMIT.test(name));
+  if (permits.length > 0 && (await client.checkExists(`${path}-__lock__`, { signal })) !== undefined)
+    throw toRefusal(path, permits, "kazoo's Semaphore", OWN_PATH);
 }
 
 const toRefusal = (path: string, children: readonly string[], rival: string, remedy: string): UnknownContenderError =>

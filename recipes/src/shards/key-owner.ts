@@ -7,6 +7,7 @@
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { Contender } from '../ownership/contender.ts';
+import { LockBatcher } from '../ownership/lock-batcher.ts';
 import { isInterruption, type Ownership, type OwnershipLostReason } from '../ownership/ownership.ts';
 import { noteIfLost } from '../ownership/ownership-log.ts';
 import { GrowingPause } from '../waiting/growing-pause.ts';
@@ -57,7 +58,7 @@ export class KeyOwner {
     const options = {
       lineName: '__WRIT__',
       neverDowngrades: true,
-      isBatched: true,
+      batcher: LockBatcher.of(client),
       creator: 'shards',
       id,
       data: id,
