@@ -5,8 +5,8 @@ import type { FrameLimits } from './connection/frame-limits.ts';
 import type { Loss } from './connection/loss-lines.ts';
 import type { WatchScope } from './connection/watch-scope.ts';
 import type { Workload } from './drain/workload.ts';
-import type { EphemeralBatches } from './operations/ephemeral-batches.ts';
 import type { GetDataOptions } from './operations/get-data.ts';
+import type { OperationScope } from './operations/operation-scope.ts';
 import type { ConnectionState } from './session/connection-state.ts';
 import type { Origin } from './telemetry/failure-line.ts';
 import type { LogEntry, LogLevel } from './telemetry/logger.ts';
@@ -53,7 +53,8 @@ export interface ClientInternals<Client> {
    * Once the session is lost, the retry policy decides.
    */
   readonly bookkeeping: Client;
-  readonly ephemeralBatches: EphemeralBatches;
+  /** For `EphemeralBatches`. Its user makes that, so that other programs' bundles lack it. */
+  readonly operationScope: OperationScope;
   readonly watchScope: WatchScope;
   /** A promise while the client deletes in the background what failed calls have left. */
   readonly cleanUp: Promise<void> | undefined;

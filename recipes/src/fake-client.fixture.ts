@@ -197,8 +197,8 @@ export class FakeClient implements ClientInternals<CuratorFramework> {
     return lacks('servers to reach');
   }
 
-  get ephemeralBatches(): never {
-    return lacks('batches of ephemerals');
+  get operationScope(): never {
+    return lacks('scope of operations');
   }
 
   get connected(): boolean {

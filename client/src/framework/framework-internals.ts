@@ -12,7 +12,6 @@ import { InvalidArgumentError } from '../errors/errors.ts';
 import { isSessionOver } from '../errors/failure-table.ts';
 import { aclFor } from '../operations/acl-provider.ts';
 import { fromStored } from '../operations/compression.ts';
-import { EphemeralBatches } from '../operations/ephemeral-batches.ts';
 import type { GetDataOptions } from '../operations/get-data.ts';
 import type { OperationScope } from '../operations/operation-scope.ts';
 import { type ConnectionState, isErrorState } from '../session/connection-state.ts';
@@ -83,8 +82,8 @@ export class FrameworkInternals<Client extends Framework> implements ClientInter
     return this.#bookkeeping;
   }
 
-  get ephemeralBatches(): EphemeralBatches {
-    return new EphemeralBatches(this.#scope);
+  get operationScope(): OperationScope {
+    return this.#scope;
   }
 
   get watchScope(): WatchScope {

@@ -2,6 +2,8 @@
  * For locks: creates or deletes the ephemeral znodes of several folders in one transaction, and the folders with them.
  * A folder is treated as the parents of `create` are: it is an empty container, and no schema applies to it.
  *
+ * The scope may be that of a client from another copy of this package. So its options have keys that all copies share.
+ *
  * What must always hold: a creation that rejects leaves no ephemeral znode behind.
  */
 import { CreateMode, parentOf, type SessionId, type Zxid } from 'zookeeper-protocol-ts';

@@ -3,7 +3,7 @@ import { NO_SESSION, type SessionId, type Stat, type Zxid } from 'zookeeper-prot
 import { withJson } from 'zookeeper-protocol-ts/internal';
 
 /** Marks the options of a create whose caller ignores the stat. It then costs one round trip on every server. */
-export const IGNORES_STAT = Symbol('ignores stat');
+export const IGNORES_STAT = Symbol.for('curator-ts.ignores-stat');
 
 interface Creation {
   /** That of the reply. */

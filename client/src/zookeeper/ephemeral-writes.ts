@@ -11,7 +11,7 @@ import { bytesOfEphemeral, type Ephemerals } from '../session/budget/ephemerals.
 import type { Creator, NewEphemerals } from '../session/request/session-request.ts';
 
 /** The option of a create that says who makes the znode. See `session/budget/ephemeral-budget.ts`. Default: the program. */
-export const CREATOR: unique symbol = Symbol('creator');
+export const CREATOR: unique symbol = Symbol.for('curator-ts.creator');
 
 /** `toWireCreate` has checked the mode. */
 const modeOf = ({ flags }: { readonly flags: number }) => flags as CreateMode;

@@ -16,7 +16,7 @@ import {
   bookkeeping,
   ChurnMap,
   type CreatedBatch,
-  type EphemeralBatches,
+  EphemeralBatches,
   getOrCreate,
   internalsOf,
   isOutage,
@@ -71,7 +71,7 @@ export class LockBatcher implements Batcher {
 
   private constructor(client: CuratorFramework) {
     this.#client = client;
-    this.#ephemeralBatches = internalsOf(bookkeeping(client)).ephemeralBatches;
+    this.#ephemeralBatches = new EphemeralBatches(internalsOf(bookkeeping(client)).operationScope);
     this.#newZnodes = new NewZnodes(client);
     this.#batches = new TurnBatches(client, () => this.flush());
   }
