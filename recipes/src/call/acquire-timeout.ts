@@ -45,9 +45,9 @@ export interface AcquireOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** `owner` is for locks that can be entered again. */
-const OPTIONS = withHabits(
-  optionNames<keyof AcquireOptions | 'owner'>({ signal: true, timeoutMs: true, owner: true }),
+/** `owner` is for locks that can be entered again. It is marked pure, so that an election's bundle lacks the habits. */
+const OPTIONS = /* @__PURE__ */ withHabits(
+  /* @__PURE__ */ optionNames<keyof AcquireOptions | 'owner'>({ signal: true, timeoutMs: true, owner: true }),
   ACQUIRE_HABITS,
 );
 
