@@ -13,7 +13,7 @@ import { RunFolder, type RunName, toFolderPath, toSessionName } from 'zookeeper-
 import { FolderError, hasCode } from '../errors/errors.ts';
 import { namesFolder } from '../session/connect-string.ts';
 import type { SessionKey } from '../session/session-options.ts';
-import type { SessionSign } from '../session/session-sign.ts';
+import type { SessionSign } from './session-sign.ts';
 
 interface FolderSessionOptions {
   /** Whether the folders that the session reaches are this machine's. */

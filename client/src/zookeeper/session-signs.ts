@@ -5,11 +5,11 @@ import { CrashFolder } from '../crash/crash-folder.ts';
 import type { CrashOption } from '../crash/crash-option.ts';
 import { messageOf } from '../errors/failure.ts';
 import { FolderSession } from '../folder/folder-session.ts';
+import type { SessionSign } from '../folder/session-sign.ts';
 import { namesFolder } from '../session/connect-string.ts';
 import type { Transport } from '../session/ports.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionKey } from '../session/session-options.ts';
-import type { SessionSign } from '../session/session-sign.ts';
 import { tcpTransport } from '../transport/tcp-transport.ts';
 import type { Report } from './report-option.ts';
 

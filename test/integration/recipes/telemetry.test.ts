@@ -8,6 +8,7 @@ import * as conventions from '@opentelemetry/semantic-conventions';
 import { AggregatorRegistry, Registry } from 'prom-client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { connect, ErrorCode } from 'zookeeper-client-ts';
+import { internalsOf } from 'zookeeper-client-ts/internal';
 import {
   DistributedQueue,
   InterProcessMutex,

@@ -1,5 +1,5 @@
 import type { KeeperState } from 'zookeeper-protocol-ts';
-import type { SessionKey } from './session-options.ts';
+import type { SessionKey } from '../session/session-options.ts';
 
 /**
  * A socket on which a session's process listens, so that others on the machine notice its death, and end the session before
