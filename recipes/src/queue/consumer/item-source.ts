@@ -3,7 +3,7 @@ import type { CuratorFramework, SessionScope } from 'zookeeper-client-ts';
 import type { Supply } from '../../work/supply.ts';
 import type { ItemName, QueueOrder } from '../item/item-names.ts';
 import type { QueueMessage } from '../item/message.ts';
-import { type ClaimOptions, Reservations } from '../view/claims.ts';
+import { type ReservationOptions, Reservations } from '../view/reservations.ts';
 import { QueueView, type ViewUser } from '../view/view.ts';
 import { AtLeastOnce } from './at-least-once.ts';
 import { AtMostOnce } from './at-most-once.ts';
@@ -13,7 +13,7 @@ import { restorePath } from './restore-path.ts';
 
 export interface SuppliedQueue<T>
   extends ConsumedQueue<T>,
-    Pick<ClaimOptions, 'itemsBeforeRefresh' | 'msBeforeRefresh'> {
+    Pick<ReservationOptions, 'itemsBeforeRefresh' | 'msBeforeRefresh'> {
   readonly order: QueueOrder;
   readonly reportUnknownChildren: (names: readonly string[]) => void;
 }
@@ -54,7 +54,7 @@ export class ItemSource<T> {
       restorePath(client, path, { keepPaths, signal, onRefused: queue.report }),
       lockPath && restorePath(client, lockPath, { keepPaths, signal }),
     ]);
-    const claims = new Reservations(view, client.clock, {
+    const reservations = new Reservations(view, client.clock, {
       itemsBeforeRefresh,
       msBeforeRefresh,
       prefetch,
@@ -62,8 +62,8 @@ export class ItemSource<T> {
       unusable: this.#unusable,
     });
     const scope = { ...queue, ...this.#options, sessionId: session.sessionId, view };
-    const taker = locks ? new AtLeastOnce({ ...scope, client: session.client }) : new AtMostOnce(scope);
-    return new ItemSupply(queue, { claims, taker, prefetch });
+    const mode = locks ? new AtLeastOnce({ ...scope, client: session.client }) : new AtMostOnce(scope);
+    return new ItemSupply(queue, { reservations, mode, prefetch });
   }
 
   /** Removes the watches. Never rejects. */

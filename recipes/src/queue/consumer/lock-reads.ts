@@ -1,5 +1,5 @@
 /**
- * Reads the locks that a consumer has tried to create, and their items. Those of one turn share a multiRead. That sets
+ * Reads the locks that a consumer has tried to create, and their items. Those of one event loop turn share a multiRead. That sets
  * no watches, so a lock is watched only if it is still held after a moment. Instant jobs then cost no request each.
  *
  * What must always hold: a multiRead is only a shortcut. Whatever it does not show as our lock with a readable item is
@@ -19,7 +19,7 @@ export type LockAndItem = readonly [lock: PromiseSettledResult<ZnodeData>, item:
 const REPLY_BYTES = 256 * 1024;
 /** The paths of a request, or the stats of a reply, for one lock and its item, besides their lengths. */
 const ENVELOPE_BYTES = 256;
-/** Each turn forgets this much of the largest item. */
+/** Each round of reads forgets this much of the largest item. */
 const SIZE_DECAY = 0.95;
 /** A lock that somebody deletes by hand is noticed this much later than with a watch. */
 const UNWATCHED_MS = 20;

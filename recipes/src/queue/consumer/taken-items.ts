@@ -1,15 +1,15 @@
-/** An item of Curator's queues, from when the server has given it to us until its claim ends. */
+/** An item of Curator's queues, from when the server has given it to us until its reservation ends. */
 import type { Clock } from 'zookeeper-client-ts';
 import type { LimitedCalls } from '../../call/limited-call.ts';
 import type { Ownership } from '../../ownership/ownership.ts';
 import type { Leavable } from '../../work/left-items.ts';
 import type { PrefetchSlot, Taken } from '../../work/supply.ts';
-import { type QueueMessage, type Settlement, ZnodeInHand } from '../item/message.ts';
-import { REMOVED, type Reservation, type Reservations } from '../view/claims.ts';
+import { ItemMessages, type QueueMessage, type Settlement } from '../item/message.ts';
+import { REMOVED, type Reservation, type Reservations } from '../view/reservations.ts';
 import type { HeldLock, WonItem } from './delivery.ts';
 
 export interface TakenScope {
-  readonly claims: Reservations;
+  readonly reservations: Reservations;
   readonly clock: Clock;
   readonly calls: LimitedCalls;
   readonly hasErrorPath: boolean;
@@ -26,44 +26,44 @@ export class LockedItem<T> implements Taken<QueueMessage<T>>, Leavable {
   readonly peeks: number;
   readonly #scope: TakenScope;
   readonly #lock: HeldLock;
-  readonly #znode: ZnodeInHand<T>;
+  readonly #item: ItemMessages<T>;
   #handedOut = 0;
   #handedOutAt = 0;
 
   constructor(
     scope: TakenScope,
-    { claim, place, lock }: { claim: Reservation; place: PrefetchSlot; lock: HeldLock },
+    { reservation, slot, lock }: { reservation: Reservation; slot: PrefetchSlot; lock: HeldLock },
     won: WonItem<T>,
   ) {
-    const { claims, calls, hasErrorPath } = scope;
+    const { reservations, calls, hasErrorPath } = scope;
     const { held } = lock;
     const settle = (settlement: Settlement): Promise<void> => {
-      claims.onWorked(this.#handedOutAt);
+      reservations.onWorked(this.#handedOutAt);
       const settling = won.settle(settlement);
       // A message that is stored again may have to come next.
       const isStored = settlement.requeued.length + settlement.rejected.length > 0;
       if (isStored || !held.isHeld()) return settling;
-      place.mark('settling');
-      settling.catch(() => place.mark('delivered'));
+      slot.mark('settling');
+      settling.catch(() => slot.mark('delivered'));
       return settling;
     };
     this.#scope = scope;
     const { path, items, failed } = won;
     const handedOut = () => this.#handedOut;
-    this.#znode = new ZnodeInHand({ path, items, failed, held, hasErrorPath, calls, settle, handedOut });
+    this.#item = new ItemMessages({ path, items, failed, held, hasErrorPath, calls, settle, handedOut });
     this.#lock = lock;
     this.peeks = lock.peeks;
-    this.messages = this.#znode.messages;
+    this.messages = this.#item.messages;
     this.held = held;
-    this.ended = lock.ended.then((end) => claims.release(claim, end));
+    this.ended = lock.ended.then((end) => reservations.release(reservation, end));
     lock.onRelease = () => {
-      place.mark('returning');
-      return this.#znode.progress;
+      slot.mark('returning');
+      return this.#item.progress;
     };
   }
 
   get unsettled(): number {
-    return this.#handedOut - this.#znode.settled;
+    return this.#handedOut - this.#item.settled;
   }
 
   leave(): void {
@@ -77,7 +77,7 @@ export class LockedItem<T> implements Taken<QueueMessage<T>>, Leavable {
 
   giveBack(from: number): void {
     // Otherwise the last verdict on the delivered messages returns the others.
-    if (from === 0 || !this.#znode.expectOnly(from)) void this.held.release();
+    if (from === 0 || !this.#item.expectOnly(from)) void this.held.release();
   }
 }
 
@@ -92,17 +92,17 @@ export class DeletedItem<T> implements Taken<QueueMessage<T>> {
   readonly #end: () => void;
   #handedOutAt = 0;
 
-  constructor(scope: TakenScope, claim: Reservation, won: WonItem<T>) {
-    const { claims, calls, hasErrorPath } = scope;
+  constructor(scope: TakenScope, reservation: Reservation, won: WonItem<T>) {
+    const { reservations, calls, hasErrorPath } = scope;
     const settle = (settlement: Settlement): Promise<void> => {
-      claims.onWorked(this.#handedOutAt);
+      reservations.onWorked(this.#handedOutAt);
       return won.settle(settlement);
     };
     this.#scope = scope;
     this.#won = won;
     this.messages = won.items.flatMap(
       (item) =>
-        new ZnodeInHand({
+        new ItemMessages({
           path: won.path,
           items: [item],
           failed: won.failed,
@@ -115,7 +115,7 @@ export class DeletedItem<T> implements Taken<QueueMessage<T>> {
     let onEnded: () => void;
     this.ended = new Promise((resolve) => (onEnded = resolve));
     this.#end = () => {
-      claims.release(claim, REMOVED);
+      reservations.release(reservation, REMOVED);
       onEnded();
     };
   }

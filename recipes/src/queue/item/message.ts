@@ -67,7 +67,7 @@ export interface ReadItem<T> {
   readonly trace?: TraceHeaders | undefined;
 }
 
-export interface ZnodeInHandOptions<T> {
+export interface ItemMessagesOptions<T> {
   readonly path: string;
   readonly items: readonly ReadItem<T>[];
   readonly held: Ownership | undefined;
@@ -88,9 +88,9 @@ const laterAttempts = new WeakMap<object, number>();
 export const attemptOf = (message: QueueMessage<unknown>): number => laterAttempts.get(message) ?? 1;
 
 /** A taken znode and the verdicts on its messages. */
-export class ZnodeInHand<T> {
+export class ItemMessages<T> {
   readonly messages: readonly QueueMessage<T>[];
-  readonly #options: ZnodeInHandOptions<T>;
+  readonly #options: ItemMessagesOptions<T>;
   /** By message index. */
   readonly #verdicts = new Map<number, Verdict>();
   /** The indexes of the messages whose work has ended after the signal. They get no verdict. */
@@ -99,7 +99,7 @@ export class ZnodeInHand<T> {
   /** How many verdicts settle the znode. */
   #expected: number;
 
-  constructor(options: ZnodeInHandOptions<T>) {
+  constructor(options: ItemMessagesOptions<T>) {
     const { items, path, held } = options;
     this.#options = options;
     this.#expected = items.length;

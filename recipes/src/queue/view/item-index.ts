@@ -1,5 +1,5 @@
 /**
- * The known items of a queue, in memory. An item is free unless it is locked on the server, postponed, or claimed by a
+ * The known items of a queue, in memory. An item is free unless it is locked on the server, postponed, or reserved by a
  * consumer of this client. An item keeps its `ItemName` object until it is removed: a queue whose path was deleted uses the
  * same names again, and those are other items.
  */
@@ -8,13 +8,13 @@ import { compareItems, type ItemName } from '../item/item-names.ts';
 const OTHERS_PER_RETRY = 4;
 const RESUMED_SHARE = 1 / 16;
 
-export class QueueIndex {
+export class ItemIndex {
   readonly #items = new Map<string, ItemName>();
   readonly #byLabel = new Map<string, Set<ItemName>>();
   #locks = new Set<string>();
-  /** Item → its owner. */
-  readonly #claims = new Map<ItemName, object>();
-  /** The claims that wait for a retry. The array is their owner. Sorted, the next one last. */
+  /** Reserved item → its owner. */
+  readonly #owners = new Map<ItemName, object>();
+  /** The items that wait for a retry. The array is their owner. Sorted, the next one last. */
   readonly #postponed: { readonly item: ItemName; readonly resumeAt: number }[] = [];
   readonly #resumed = new WeakSet<ItemName>();
   /** How many other items must be won before the next retry. */
@@ -39,7 +39,7 @@ export class QueueIndex {
     return this.#locks.has(name);
   }
 
-  /** Whether the item has been locked or claimed, and has come free again. */
+  /** Whether the item has been locked or reserved, and has come free again. */
   wasHeld(item: ItemName): boolean {
     return this.#everHeld.has(item);
   }
@@ -56,7 +56,7 @@ export class QueueIndex {
     }
   }
 
-  /** Replaces all items and locks. The claims of items that are still there stay. */
+  /** Replaces all items and locks. The reservations of items that are still there stay. */
   replace(items: readonly ItemName[], locks: readonly string[]): void {
     const listed = new Map(items.map((item) => [item.name, item]));
     for (const item of this.#items.values()) {
@@ -87,27 +87,27 @@ export class QueueIndex {
     if (item !== undefined) this.#place(item);
   }
 
-  claim(item: ItemName, owner: object): void {
-    this.#claims.set(item, owner);
+  reserve(item: ItemName, owner: object): void {
+    this.#owners.set(item, owner);
     this.#place(item);
   }
 
-  /** Returns whether the owner had claimed the item. */
+  /** Returns whether the owner had reserved the item. */
   release(item: ItemName, owner: object): boolean {
-    if (this.#claims.get(item) !== owner) return false;
-    this.#claims.delete(item);
+    if (this.#owners.get(item) !== owner) return false;
+    this.#owners.delete(item);
     this.#noteHeld(item.name);
     this.#place(item);
     return true;
   }
 
   releaseAll(owner: object): void {
-    for (const item of this.#claims.keys()) this.release(item, owner);
+    for (const item of this.#owners.keys()) this.release(item, owner);
   }
 
   /** Keeps the item from being free before this time. */
   postpone(item: ItemName, resumeAt: number): void {
-    this.claim(item, this.#postponed);
+    this.reserve(item, this.#postponed);
     const index = this.#postponed.findIndex((other) => other.resumeAt <= resumeAt);
     this.#postponed.splice(index < 0 ? this.#postponed.length : index, 0, { item, resumeAt });
   }
@@ -117,7 +117,7 @@ export class QueueIndex {
     return this.#postponed.at(-1)?.resumeAt ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Frees an item whose time has come, if the others have had their turn. It keeps its rank, so slow failures would starve them. */
+  /** Frees an item whose time has come, once enough others were won. It keeps its rank, so slow failures would starve them. */
   resumeOne(now: number): void {
     if (this.#othersOwed > 0 || this.nextResumeAt > now) return;
     this.#resumeNext();
@@ -131,7 +131,7 @@ export class QueueIndex {
   }
 
   /** Whether an item that has failed elsewhere must be postponed, although its pause is over. */
-  isOutOfTurn(item: ItemName): boolean {
+  mustYield(item: ItemName): boolean {
     return this.#othersOwed > 0 && !this.#resumed.has(item);
   }
 
@@ -160,14 +160,14 @@ export class QueueIndex {
 
   #forget(item: ItemName): void {
     this.#items.delete(item.name);
-    this.#claims.delete(item);
+    this.#owners.delete(item);
     const others = this.#byLabel.get(item.label);
     others?.delete(item);
     if (others?.size === 0) this.#byLabel.delete(item.label);
   }
 
   #isFree(item: ItemName): boolean {
-    return this.#items.get(item.name) === item && !this.#locks.has(item.name) && !this.#claims.has(item);
+    return this.#items.get(item.name) === item && !this.#locks.has(item.name) && !this.#owners.has(item);
   }
 
   /** Inserts the item among the free ones, or removes it from them. */

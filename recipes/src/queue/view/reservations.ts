@@ -1,12 +1,12 @@
 /**
- * Chooses the items that one consumer tries. All pacing is here and in `Turns`: when to list, which item, and when.
+ * Chooses the items that one consumer tries. All pacing is here and in `ConsumerBackoff`: when to list, which item, and when.
  *
  * What must always hold:
  * - The consumers of one client try different items, each the first that is free.
  * - An outdated view is listed again when its items are used up. Where new items may come first, it is also listed
  *   after `itemsBeforeRefresh` items or `msBeforeRefresh`.
- * - Items that return from a pause take turns with the others, so neither starve.
- * - A locked item is skipped, and tried again when the lock is gone. No claim outlives {@link Reservations.close}.
+ * - Items that return from a pause alternate with the others, so neither starve.
+ * - A locked item is skipped, and tried again when the lock is gone. No reservation outlives {@link Reservations.close}.
  */
 
 import type { Clock } from 'zookeeper-client-ts';
@@ -23,8 +23,8 @@ export interface Reservation {
   isWon: boolean;
 }
 
-/** How a claim ends. */
-export type ClaimEnd =
+/** How a reservation ends. */
+export type ReservationEnd =
   /** We have deleted the item, or skip it until the next list. */
   | { readonly kind: 'removed' }
   /** Another client has deleted it. */
@@ -40,7 +40,7 @@ export const REMOVED = { kind: 'removed' } as const;
 export const DELETED = { kind: 'deleted' } as const;
 export const RETURNED = { kind: 'postponed', forMs: 0 } as const;
 
-export interface ClaimOptions {
+export interface ReservationOptions {
   /** The consumer lists a changed queue again after this many items. Never by default. */
   readonly itemsBeforeRefresh?: number | undefined;
   /** The consumer also lists a changed queue this long after the last list, in ms. Never by default. */
@@ -49,7 +49,7 @@ export interface ClaimOptions {
   readonly prefetch?: number | undefined;
   /** Whether it locks several items together. */
   readonly takesBatches?: boolean | undefined;
-  /** Unusable items. The set may outlast these claims. */
+  /** Unusable items. The set may outlast these reservations. */
   readonly unusable?: WeakSet<ItemName> | undefined;
 }
 
@@ -59,16 +59,16 @@ const WALL_CLOCK_CHECK_MS = 1_000;
 export class Reservations {
   readonly #view: QueueView;
   readonly #clock: Clock;
-  readonly #options: ClaimOptions;
+  readonly #options: ReservationOptions;
   /** By name. A queue whose path was deleted uses the same names again. */
   readonly #open = new Map<string, Reservation>();
   /** Whether any attempt has ended. Until then, nothing is known of competitors. */
   #hasTried = false;
-  #claimedSinceList = 0;
+  #reservedSinceList = 0;
   /** By the monotonic clock. */
   #listedAt = 0;
 
-  constructor(view: QueueView, clock: Clock, options: ClaimOptions = {}) {
+  constructor(view: QueueView, clock: Clock, options: ReservationOptions = {}) {
     this.#view = view;
     this.#clock = clock;
     this.#options = options;
@@ -78,20 +78,20 @@ export class Reservations {
     return this.#open.size;
   }
 
-  /** Lists the queue, if that has to come before the next claim. */
+  /** Lists the queue, if that has to come before the next reservation. */
   prepare(): Promise<void> | undefined {
     if (this.#isFull || !this.#isRefreshDue()) return undefined;
-    this.#claimedSinceList = 0;
+    this.#reservedSinceList = 0;
     return this.#view.refresh().then(() => {
       this.#listedAt = this.#clock.now();
     });
   }
 
   /**
-   * Claims the next item, or returns how to wait unless the view changes.
-   * @param options.isUrgent whether to skip the pause that lets other clients have their turn
+   * Reserves the next item, or returns how to wait unless the view changes.
+   * @param options.isUrgent whether to skip the pause that leaves items to other clients
    */
-  claimNext({ isUrgent = false } = {}): Reservation | Next<never> {
+  reserveNext({ isUrgent = false } = {}): Reservation | Next<never> {
     const view = this.#view;
     // The acknowledgement that has made room would outdate a new list.
     if (this.#isFull && this.#isRefreshDue()) return SLEEP;
@@ -102,24 +102,24 @@ export class Reservations {
       item = this.#next();
     }
     if (item === undefined || !this.#isDue(item)) {
-      view.turns.onIdle();
+      view.backoff.onIdle();
       const resumeMs = view.items.nextResumeAt - this.#clock.now();
       if (item === undefined) return Number.isFinite(resumeMs) ? sleepFor(resumeMs) : SLEEP;
       return pollUntil(Math.min(item.dueAt - this.#clock.wallTime(), resumeMs), WALL_CLOCK_CHECK_MS);
     }
     // A pause helps only if the view learns meanwhile what others take.
-    const pauseMs = view.followsOthers ? view.turns.remainingMs() : 0;
+    const pauseMs = view.followsOthers ? view.backoff.remainingMs() : 0;
     // The first attempt goes alone: consumers that start together would all want the same batch.
     if (this.size > 0 && !this.#hasTried && this.#options.takesBatches) return SLEEP;
     if (pauseMs > 0 && !isUrgent) return sleepFor(pauseMs);
-    const claim = { item, startedAt: this.#clock.now(), isWon: false };
-    view.items.claim(item, this);
-    this.#open.set(item.name, claim);
-    this.#claimedSinceList++;
-    return claim;
+    const reservation = { item, startedAt: this.#clock.now(), isWon: false };
+    view.items.reserve(item, this);
+    this.#open.set(item.name, reservation);
+    this.#reservedSinceList++;
+    return reservation;
   }
 
-  /** The items that will probably be claimed next. None if other consumers would take most of them. */
+  /** The items that will probably be reserved next. None if other consumers would take most of them. */
   upcoming(): ItemName[] {
     const { prefetch = 1 } = this.#options;
     if (!this.#view.isForOne || this.size === 0) return [];
@@ -132,29 +132,29 @@ export class Reservations {
   }
 
   /** The server has given us the item. */
-  onWon(claim: Reservation, { isRetry = false } = {}): void {
-    this.#view.items.onWon(claim.item, { isRetry });
-    claim.isWon = true;
+  onWon(reservation: Reservation, { isRetry = false } = {}): void {
+    this.#view.items.onWon(reservation.item, { isRetry });
+    reservation.isWon = true;
     this.#hasTried = true;
-    this.#view.turns.onSuccess(claim.startedAt);
+    this.#view.backoff.onSuccess(reservation.startedAt);
   }
 
   /** The program has finished a message. @param startedAt when it received the message, by the monotonic clock */
   onWorked(startedAt: number): void {
     const { takesBatches = false } = this.#options;
-    this.#view.turns.onWorked(this.#clock.now() - startedAt, { takesBatches });
+    this.#view.backoff.onWorked(this.#clock.now() - startedAt, { takesBatches });
   }
 
-  release(claim: Reservation, end: ClaimEnd): void {
-    const { item } = claim;
+  release(reservation: Reservation, end: ReservationEnd): void {
+    const { item } = reservation;
     const view = this.#view;
     if (end.kind === 'unusable') this.#options.unusable?.add(item);
-    if (this.#open.get(item.name) !== claim) return;
+    if (this.#open.get(item.name) !== reservation) return;
     this.#open.delete(item.name);
     this.#hasTried = true;
     const { takesBatches = false } = this.#options;
-    if (!claim.isWon && (end.kind === 'deleted' || end.kind === 'locked'))
-      view.onCollision(claim.startedAt, { takesBatches });
+    if (!reservation.isWon && (end.kind === 'deleted' || end.kind === 'locked'))
+      view.onCollision(reservation.startedAt, { takesBatches });
     if (end.kind === 'locked') return end.onFreed(() => view.release(item, this));
     const resumeAt = end.kind === 'postponed' && end.forMs > 0 ? this.#clock.now() + end.forMs : undefined;
     view.release(item, this, { isGone: end.kind === 'removed' || end.kind === 'deleted', resumeAt });
@@ -174,7 +174,7 @@ export class Reservations {
     if (view.needsRefresh) return true;
     if (!view.isOutdated) return false;
     const { itemsBeforeRefresh = Number.POSITIVE_INFINITY, msBeforeRefresh = Number.POSITIVE_INFINITY } = this.#options;
-    if (this.#claimedSinceList >= itemsBeforeRefresh || this.#clock.now() - this.#listedAt >= msBeforeRefresh)
+    if (this.#reservedSinceList >= itemsBeforeRefresh || this.#clock.now() - this.#listedAt >= msBeforeRefresh)
       return true;
     const next = this.#next();
     return next === undefined || !this.#isDue(next);

@@ -1,15 +1,15 @@
 /**
- * Decides when a client tries the first free item of a queue that other clients consume too. All want the same item,
- * so they take turns, like the stations of a wireless network:
+ * The backoff among competing consumers: when a client tries the first free item of a queue that other clients consume
+ * too. All want the same item, so they back off like the stations of a wireless network:
  *
  * - After a collision, a client pauses for a random time.
  * - The pause stands still while others take items without a break. An attempt would only collide then.
- * - The pause ends when others have had their turn, which is a number of items. That number grows with each collision.
- *   So collisions become rare however many clients there are, and the client with the fewest turns comes next.
+ * - The pause ends when the others have taken a number of items. That number grows with each collision.
+ *   So collisions become rare however many clients there are, and the client with the fewest collisions comes next.
  * - Without batches, that number grows only after the client's first job. Of many that start together, some would else
  *   wait for seconds.
- * - A collision wastes a whole batch. So in a long backlog, a client with batches leaves longer turns once it has had
- *   a job.
+ * - A collision wastes a whole batch. So in a long backlog, a client with batches leaves more items to the others
+ *   once it has had a job.
  * - Pauses cost nothing while the queue is the bottleneck. They do when the jobs are: see `onWorked`.
  *
  * All times are by the monotonic clock.
@@ -29,13 +29,13 @@ const SHORT_WINDOW_ATTEMPTS = 16;
 const BUSY_ATTEMPTS = 2;
 /** The most attempts that a worker makes without a pause after a job. */
 const EAGER_ATTEMPTS_MAX = 16;
-/** The attempts of a client whose turn has come. It competes with the client whose turn is over. */
-const TURN_ATTEMPTS = 2;
+/** The attempts after the others have taken their number of items. The client competes with one that is still busy. */
+const TAKEOVER_ATTEMPTS = 2;
 /** The attempts after a pause in which the others had breaks, so that the queue can use another worker. */
 const BREAK_ATTEMPTS = 4;
 /** After its k-th collision, a client leaves about k² times this many items to the others. */
-const TURN_ITEMS = 32;
-/** Batches add the backlog to a turn, up to this many items. Longer turns would share the jobs unevenly. */
+const PAUSE_ITEMS = 32;
+/** Batches add the backlog to that number, up to this many items. Longer pauses would share the jobs unevenly. */
 const EXTRA_ITEMS_MAX = 1_024;
 /** In a shorter backlog, an even share matters more than the cost of collisions. */
 const LONG_BACKLOG_ITEMS = 64;
@@ -50,9 +50,10 @@ interface Pause {
   itemsLeft: number;
 }
 
-export class Turns {
+export class ConsumerBackoff {
   readonly #client: CuratorFramework;
-  readonly #backoff: ConflictBackoff;
+  /** The range from which pauses are drawn. */
+  readonly #window: ConflictBackoff;
   readonly #countFree: () => number;
   /** The longest of the recent collisions. Some end at a read, long before the competitor's write would. */
   #attemptMs = 1;
@@ -75,7 +76,7 @@ export class Turns {
   constructor(client: CuratorFramework, countFree: () => number) {
     this.#countFree = countFree;
     this.#client = client;
-    this.#backoff = new ConflictBackoff(client, WIDENING);
+    this.#window = new ConflictBackoff(client, WIDENING);
   }
 
   /** How long the next attempt has to wait. Ask again after that time, and after {@link onTakenByOther}. */
@@ -92,10 +93,10 @@ export class Turns {
     const now = clock.now();
     if (this.#pause === 'due') {
       const extraItems = this.#takesBatches && this.#isCautious ? Math.min(this.#countFree(), EXTRA_ITEMS_MAX) : 0;
-      const itemsLeft = (TURN_ITEMS * Math.max(this.#collisions, 1) ** 2 + extraItems) * (0.5 + random());
+      const itemsLeft = (PAUSE_ITEMS * Math.max(this.#collisions, 1) ** 2 + extraItems) * (0.5 + random());
       // An idle worker has lost nothing, so its pause need not outlast a competitor's attempt.
       const share = this.#hasLongJobs && isForLoneItem ? random() : 1;
-      const endsAt = now + Math.floor(share * this.#backoff.drawPauseMs());
+      const endsAt = now + Math.floor(share * this.#window.drawPauseMs());
       this.#pause = { startedAt: now, takenAt: now, endsAt, itemsLeft };
     }
     if (now < this.#pause.endsAt) return Math.ceil(this.#pause.endsAt - now);
@@ -121,7 +122,7 @@ export class Turns {
     pause.takenAt = now;
     if (--pause.itemsLeft > 0) return;
     this.#pause = 'over';
-    this.#eagerAttempts = TURN_ATTEMPTS;
+    this.#eagerAttempts = TAKEOVER_ATTEMPTS;
   }
 
   /**
@@ -135,7 +136,7 @@ export class Turns {
     this.#hasLongJobs = this.#eagerAttempts > 1;
     if (!this.#hasLongJobs) return;
     this.#collisions = 0;
-    this.#backoff.narrowTo(jobMs);
+    this.#window.narrowTo(jobMs);
   }
 
   onCollision(startedAt: number, { takesBatches = false } = {}): void {
@@ -151,7 +152,7 @@ export class Turns {
       return;
     }
     this.#successes = 0;
-    this.#backoff.onCollision(now - startedAt);
+    this.#window.onCollision(now - startedAt);
     if (this.#hasLongJobs) this.#shorten();
     this.#collisions = this.#hasWorked || takesBatches ? this.#collisions + 1 : 1;
     this.#pause = 'due';
@@ -164,7 +165,7 @@ export class Turns {
     this.#attemptMs = Math.min(this.#attemptMs, Math.max(SLOWEST_ATTEMPT * (this.#client.clock.now() - startedAt), 1));
     if (startedAt < this.#changedAt) return;
     this.#successes++;
-    this.#backoff.onSuccess();
+    this.#window.onSuccess();
     this.#changedAt = this.#client.clock.now();
   }
 
@@ -174,6 +175,6 @@ export class Turns {
   }
 
   #shorten(): void {
-    this.#backoff.narrowTo(SHORT_WINDOW_ATTEMPTS * this.#attemptMs);
+    this.#window.narrowTo(SHORT_WINDOW_ATTEMPTS * this.#attemptMs);
   }
 }
