@@ -4,7 +4,7 @@ import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
 import { checkWhole } from '../call/recipe-arguments.ts';
 import { DEFAULT_RETRY_MS, RETRY_PAUSE_MS_MAX } from '../work/failure-policy.ts';
 import type { Delivery, SourceOptions } from './consumer/delivery.ts';
-import type { AttemptLimit } from './item/attempts.ts';
+import type { AttemptLimit } from './item/item-notes.ts';
 
 const ATTEMPTS_MAX = 2 ** 31 - 1;
 const CONCURRENCY_MAX = 10_000;

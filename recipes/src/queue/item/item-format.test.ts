@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeItems, decodeNotes, encodeItems, NO_NOTES } from './item-format.ts';
+import { decodeItems, decodeNotes, encodeItems } from './item-format.ts';
+import { NO_NOTES } from './item-notes.ts';
 
 const text = (...items: string[]) => encodeItems(items.map((item) => Buffer.from(item)));
 const hex = (bytes: string) => Buffer.from(bytes.replaceAll(' ', ''), 'hex');

@@ -13,8 +13,7 @@
  *
  * One item `hey` is `00 01 00 01 01 00 00 00 03 68 65 79 02`. All numbers are big-endian.
  */
-import { type Attempts, NO_ATTEMPTS } from './attempts.ts';
-import { type Crashes, NO_CRASHES } from './crashes.ts';
+import { type ItemNotes, NO_ATTEMPTS, NO_CRASHES, NO_NOTES } from './item-notes.ts';
 
 const VERSION = 0x0001_0001;
 const ITEM = 1;
@@ -34,19 +33,6 @@ const LAST_RUN = RUNS.length - 1;
 const PEEK_UNIT = 8;
 /** No more fit into a byte, and the pause has stopped growing. */
 const PEEKS_MAX = 31;
-
-/** What we store after the end, where Curator does not look. */
-export interface ItemNotes {
-  readonly attempts: Attempts;
-  readonly id: string | undefined;
-  readonly crashes: Crashes;
-  /** See `work/left-items.ts`. */
-  readonly peeks?: number | undefined;
-  /** The `ctime` of the messages' first znode. */
-  readonly putAt?: number | undefined;
-}
-
-export const NO_NOTES: ItemNotes = { attempts: NO_ATTEMPTS, id: undefined, crashes: NO_CRASHES };
 
 /** The data of a znode that holds these items. */
 export function encodeItems(payloads: readonly Uint8Array[], notes: Partial<ItemNotes> = NO_NOTES): Uint8Array {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RETRY_PAUSE_MS_MAX } from '../../work/failure-policy.ts';
-import { countAttempt, NO_ATTEMPTS, pauseLeftMs } from './attempts.ts';
 import { decodeItems, decodeNotes, encodeItems } from './item-format.ts';
+import { countAttempt, NO_ATTEMPTS, pauseLeftMs } from './item-notes.ts';
 
 const [one, two] = [Buffer.from('one'), Buffer.from('two')];
 const limit = { maxAttempts: 3, retryPauseMs: 100 };

@@ -1,22 +1,18 @@
-import { type CuratorFramework, type Watcher, WatcherType } from 'zookeeper-client-ts';
+import type { CuratorFramework, Watcher, WatcherType } from 'zookeeper-client-ts';
 import { isSessionOver } from 'zookeeper-client-ts/internal';
 
 interface Removal {
   readonly watcher: Watcher;
+  readonly type?: WatcherType;
   /** Receives server errors. */
   readonly report: (error: unknown) => void;
-}
-
-/** Removes the watch that a `getChildren` may have left. Never rejects. */
-export function removeChildWatch(client: CuratorFramework, path: string, removal: Removal): Promise<void> {
-  return removeWatcher(client, path, { ...removal, type: WatcherType.Children });
 }
 
 /** Removes the watches that a watcher may have on a path. Never rejects. */
 export async function removeWatcher(
   client: CuratorFramework,
   path: string,
-  { watcher, report, type }: Removal & { readonly type?: WatcherType },
+  { watcher, report, type }: Removal,
 ): Promise<void> {
   if (client.lifecycle !== 'STARTED') return;
   try {
