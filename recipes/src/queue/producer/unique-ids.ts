@@ -4,7 +4,7 @@
  *
  *     <path>-ids      empty, and a container only for a temporary queue: its version rises with each transaction that stores
  *
- * Its only children are those of the line in which a producer that keeps losing waits for a turn.
+ * Its only children are those of the queue in which a producer that keeps losing waits for the right of way.
  * So consumers have nothing extra to delete, and a crash leaves nothing behind.
  */
 
@@ -40,7 +40,7 @@ export interface KnownIds {
   readonly unchanged: SameZnode;
 }
 
-/** Many equal producers often lose a few races in a row. With a turn for each of those, a put would take five times the requests. */
+/** Many equal producers often lose a few races in a row. With the right of way for each, a put would take five times the requests. */
 const PATIENT = { extraRaces: 4 };
 const GIVEN_UP = new Error('no put is left');
 
