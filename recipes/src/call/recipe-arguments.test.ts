@@ -37,6 +37,11 @@ const makers = {
 };
 
 describe.each(Object.entries(makers))('%s is refused at once', (_, make) => {
+  it("with a session's handle, which has a clock as a client does", async () => {
+    const handle = { ...client.zookeeper, clock: client.clock };
+    expect(await errorOf(() => make(handle, '/a'))).toEqual(refused('client', 'a CuratorFramework is needed'));
+  });
+
   it.each([
     ['a client that was not awaited', Promise.resolve(client), '/a', 'client', 'a promise, which has to be awaited'],
     ['no client', undefined, '/a', 'client', 'undefined'],

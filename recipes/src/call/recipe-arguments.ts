@@ -1,6 +1,6 @@
 /** Checks the arguments of recipes at once, so that an error points to the faulty call. */
 import { type CuratorFramework, InvalidArgumentError, validatePath } from 'zookeeper-client-ts';
-import { nameOfKind } from 'zookeeper-client-ts/internal';
+import { isClient, nameOfKind } from 'zookeeper-client-ts/internal';
 
 /**
  * @param usage a right call, for users whose other libraries take neither a client nor a path
@@ -8,7 +8,7 @@ import { nameOfKind } from 'zookeeper-client-ts/internal';
  */
 export function checkRecipe(client: CuratorFramework, path: string, usage?: string): void {
   const given: unknown = client;
-  if (typeof given !== 'object' || given === null || !('clock' in given)) {
+  if (!isClient(given)) {
     const remedy = `the first argument is what connect() resolves to${usage === undefined ? '' : `, so ${usage}`}`;
     throw new InvalidArgumentError('client', `a CuratorFramework is needed, not ${nameOfKind(given)}: ${remedy}`);
   }
