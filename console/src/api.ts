@@ -258,7 +258,7 @@ export interface SearchStatus {
   readonly matches: readonly string[];
 }
 
-export const JOB_STATES = ['waiting', 'delayed', 'running', 'failed', 'done'] as const;
+export const JOB_STATES = ['waiting', 'delayed', 'dependent', 'running', 'failed', 'done'] as const;
 export type JobState = (typeof JOB_STATES)[number];
 
 export interface JobSearchStatus extends Pick<SearchStatus, 'path' | 'state' | 'visited' | 'total'> {

@@ -12,7 +12,7 @@ const DUE: JobInfo<unknown> = {
 /** Of a queue without workers that counts one waiting job. */
 async function levelsAt(now: number, limits: JobLimits, waiting = [DUE]) {
   const queue = {
-    counts: async () => ({ waiting: 1, delayed: 0, running: 0, failed: 0, done: 0 }),
+    counts: async () => ({ waiting: 1, delayed: 0, dependent: 0, running: 0, failed: 0, done: 0 }),
     isPaused: async () => false,
     getWorkers: async () => [],
     getLimits: async () => limits,

@@ -17,7 +17,7 @@ const queue = (
 ) =>
   troublesOfQueue(
     {
-      counts: { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0, ...counts },
+      counts: { waiting: 0, delayed: 0, dependent: 0, running: 0, failed: 0, done: 0, ...counts },
       isPaused: false,
       workers: [{ id: 'w', name: 'web-1:7', startedAt: -HOUR, running: 0 }],
       sample: {

@@ -5,7 +5,7 @@
 import { habits } from 'zookeeper-client-ts/internal';
 
 const NO_NAMES = 'jobs have no names: put the name into the data, or use a queue for each name';
-const NO_FLOWS = 'there are no flows: a job adds the next ones with job.followUp(queue, data)';
+const FLOWS = 'add the children first, and then the parent with { after: children }: it fails if one of them does';
 const NO_LOGS = 'jobs have no logs: use your logger, or job.progress(value)';
 const NO_RENEWAL = 'a job is held for as long as the session lives, so nothing is renewed';
 const REPEAT = 'call queue.setSchedule(name, { cron, timeZone }, data), or the same with { everyMs }';
@@ -80,7 +80,8 @@ const JOB = {
   'repeat repeatJobKey prevMillis': REPEAT,
   lifo: 'jobs of one priority run oldest first: pass a lower priority, such as -1, to go ahead',
   group: `write key: its jobs run in order. To limit them, call queue.configure({ perKey }), ${ALL_LIMITS}`,
-  'parent failParentOnFailure continueParentOnFailure ignoreDependencyOnFailure removeDependencyOnFailure': NO_FLOWS,
+  'parent children failParentOnFailure continueParentOnFailure ignoreDependencyOnFailure removeDependencyOnFailure':
+    FLOWS,
   timestamp: "the servers' clock sets addedAt: put your own time into the data",
   keepLogs: NO_LOGS,
   stackTraceLimit: 'a job keeps only its last error, so leave it out',
@@ -138,7 +139,7 @@ export const EVENT_HABITS = habits({
   'paused resumed': 'queue.isPaused() says whether the queue is paused',
   'closing closed': 'await queue.close()',
   'ready ioredis:close': "listen for the client's event state",
-  'waiting-children': NO_FLOWS,
+  'waiting-children': 'such a job is dependent, and getJob() shows its waitsFor',
 });
 
 /** Their states, with ours. */
@@ -148,4 +149,5 @@ export const STATE_HABITS: ReadonlyMap<string, string> = new Map([
   ['wait', 'waiting'],
   ['paused', 'waiting'],
   ['prioritized', 'waiting'],
+  ['waiting-children', 'dependent'],
 ]);

@@ -7,9 +7,9 @@ import { childrenOf } from '../requests/listing.ts';
 /** Consumers of all versions ignore a child of the queue that has this prefix. */
 export const MARK_PREFIX = 'producer-';
 
-const JOB_FOLDERS = /^(jobs|running|keys|workers|waiting|delayed|blocked|done|failed|layout-2)$/;
+const JOB_FOLDERS = /^(jobs|running|keys|workers|waiting|delayed|blocked|done|failed|layout-[23])$/;
 const INNER_JOB_FOLDERS =
-  /\/((waiting|delayed|blocked|done|failed)\/\d+|layout-2\/(settings|rate|slots|seats|schedules|cancels))$/;
+  /\/((waiting|delayed|blocked|done|failed)\/\d+|layout-2\/(settings|rate|slots|seats|schedules|cancels)|layout-3\/[a-z]+(\/\d+)?)$/;
 const OTHER_JOB_CHILDREN = /^(active|lookout|repair|intake-\d+|producer-[\da-f-]{36})$/;
 
 /** The name of an item of Curator's queues. */

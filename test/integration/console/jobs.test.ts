@@ -261,7 +261,7 @@ describe('the console', () => {
     await fill(client);
     const counts = vi
       .spyOn(JobQueue.prototype, 'counts')
-      .mockResolvedValue({ waiting: 1e6, delayed: 0, running: 0, failed: 0, done: 0 });
+      .mockResolvedValue({ waiting: 1e6, delayed: 0, dependent: 0, running: 0, failed: 0, done: 0 });
     const getJobs = vi.spyOn(JobQueue.prototype, 'getJobs');
     onTestFinished(() => void vi.restoreAllMocks());
     const caller = await connected(url);

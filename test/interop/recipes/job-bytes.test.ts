@@ -53,7 +53,7 @@ describe.skipIf(missing !== undefined)("Apache's server with its default heap", 
     await Promise.all(queues.map(press));
     await expect
       .poll(counts, { timeout: 30_000 })
-      .toEqual({ waiting: 0, delayed: 0, running: 0, failed: 200, done: 134 });
+      .toEqual({ waiting: 0, delayed: 0, dependent: 0, running: 0, failed: 200, done: 134 });
     expect(await server.ask('ruok')).toBe('imok');
   });
 

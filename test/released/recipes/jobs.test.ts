@@ -219,6 +219,13 @@ describe('a job queue of layout 2', () => {
     }
     expect(ticks).toEqual([...new Set(ticks)].sort());
     expect(await open(one).removeSchedule('often')).toBe(true);
-    expect(await open(other).counts()).toEqual({ waiting: 0, delayed: 0, running: 0, failed: 0, done: ticks.length });
+    expect(await open(other).counts()).toEqual({
+      waiting: 0,
+      delayed: 0,
+      dependent: 0,
+      running: 0,
+      failed: 0,
+      done: ticks.length,
+    });
   });
 });

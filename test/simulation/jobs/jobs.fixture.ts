@@ -4,7 +4,7 @@ import { JobQueue, type JobQueueOptions } from 'zookeeper-recipes-ts';
 import type { ClientWorld } from '../../support/client/client-world.fixture.ts';
 import { type ConnectedOptions, connected } from '../../support/recipes/clients.fixture.ts';
 
-export const NO_JOBS = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 };
+export const NO_JOBS = { waiting: 0, delayed: 0, dependent: 0, running: 0, failed: 0, done: 0 };
 
 const unused = () => undefined;
 export const SILENT = { debug: unused, info: unused, warn: unused, error: unused };

@@ -194,7 +194,7 @@ describe('control', () => {
     );
     jobs.work(({ id }) => (id === 'running' ? forever() : id === 'failed' ? Promise.reject(id) : id), { attempts: 1 });
     await run.runFor(500);
-    expect(await counts()).toEqual({ waiting: 3, delayed: 1, running: 1, failed: 1, done: 2 });
+    expect(await counts()).toEqual({ waiting: 3, delayed: 1, dependent: 0, running: 1, failed: 1, done: 2 });
     const listed = async (...args: Parameters<typeof jobs.getJobs>) =>
       (await run.perform(() => jobs.getJobs(...args))).map(({ id }) => id);
     expect([await listed('waiting'), await listed('waiting', { offset: 1, limit: 1 })]).toEqual([

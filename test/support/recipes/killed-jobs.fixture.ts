@@ -69,7 +69,7 @@ export async function checkJobsUnderKills(server: KillableServer): Promise<void>
       }
     }
     const ids = all.flatMap(({ id, data }) => (data.hasFollowUp ? [id, `after ${id}`] : [id]));
-    const counts = { waiting: 0, delayed: 0, running: 0, failed: 0, done: ids.length };
+    const counts = { waiting: 0, delayed: 0, dependent: 0, running: 0, failed: 0, done: ids.length };
     await expect.poll(() => jobs.counts(), PATIENCE).toEqual(counts);
 
     const names = (await client.getChildren(LOG)).sort();

@@ -4,11 +4,12 @@ import { deserialize, type Serializer } from '../../serializer/serializer.ts';
 import type { JobFailure } from '../../work/stored-failure.ts';
 import type { JobCounts } from '../store/listing.ts';
 import { dueAtOf, type JobRecord, keyOfRecord, toTick } from '../store/record.ts';
+import { timeOf } from '../store/ticket.ts';
 import { toResult } from './job-result.ts';
 
 export type JobState = keyof JobCounts;
 
-export const JOB_STATES: readonly JobState[] = ['waiting', 'delayed', 'running', 'failed', 'done'];
+export const JOB_STATES: readonly JobState[] = ['waiting', 'delayed', 'dependent', 'running', 'failed', 'done'];
 
 /** A job as the queue has stored it. All times are by the servers' clock. `Data` is as for a `Job`. */
 export interface JobInfo<T, Result = unknown, Data = Jsonified<T>> {
@@ -24,6 +25,10 @@ export interface JobInfo<T, Result = unknown, Data = Jsonified<T>> {
   readonly addedAt: Date;
   /** When the job was or is first allowed to run, or to run again after a failed attempt. */
   readonly dueAt: Date;
+  /** When it fails unless it has started. */
+  readonly expiresAt?: Date | undefined;
+  /** For a job with `after` that has not become due: its inputs that are not done, each with the path of its queue. */
+  readonly waitsFor?: readonly { readonly queue: string; readonly id: string }[] | undefined;
   /** When the running attempt began, or the last one that has ended. */
   readonly startedAt?: Date | undefined;
   readonly finishedAt: Date | undefined;
@@ -64,6 +69,7 @@ export function toInfo<T, Result, Data = Jsonified<T>>(
     key: keyOfRecord(record),
     addedAt: new Date(record.addedAt),
     dueAt: new Date(dueAtOf(record)),
+    expiresAt: record.expiry === undefined ? undefined : new Date(timeOf(record.expiry)),
     startedAt: startedAt === undefined ? undefined : new Date(startedAt),
     finishedAt: end && new Date(end.at),
     durationMs: end && startedAt !== undefined ? Math.max(end.at - startedAt, 0) : undefined,

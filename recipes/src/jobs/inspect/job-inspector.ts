@@ -2,6 +2,7 @@
 
 import { Reader } from '../../requests/reader.ts';
 import type { QueueBacklog } from '../../work/backlog.ts';
+import { readUnfinished } from '../graph/read-inputs.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { type Ended, Expiry, LINGER_MS } from '../store/keep.ts';
 import type { TicketState } from '../store/layout.ts';
@@ -23,8 +24,8 @@ export interface Located<T, Result, Data> {
   readonly path: string | undefined;
 }
 
-const NO_JOBS: JobCounts = { waiting: 0, delayed: 0, running: 0, failed: 0, done: 0 };
-const COUNTED: readonly TicketState[] = ['delayed', 'failed', 'done'];
+const NO_JOBS: JobCounts = { waiting: 0, delayed: 0, dependent: 0, running: 0, failed: 0, done: 0 };
+const COUNTED: readonly TicketState[] = ['delayed', 'dependent', 'failed', 'done'];
 /** How often a page is read whose jobs move on more quickly than that. */
 const READS_MAX = 8;
 
@@ -47,8 +48,8 @@ export class JobInspector<T, Result, Data> {
       countKept(survey, 'failed'),
       countKept(survey, 'done'),
     ]);
-    const { waiting, delayed, running } = countTickets(survey);
-    return { waiting: waiting + due.count, delayed: delayed - due.count, running, failed, done };
+    const { waiting, delayed, dependent, running } = countTickets(survey);
+    return { waiting: waiting + due.count, delayed: delayed - due.count, dependent, running, failed, done };
   }
 
   async isPaused(signal: AbortSignal): Promise<boolean> {
@@ -57,7 +58,7 @@ export class JobInspector<T, Result, Data> {
     const { active, jobs } = this.#surveyor.layout;
     const read = () => Promise.all([reader.has(active), reader.data(jobs)]);
     const [layout, [isActive, records]] = await readSynced({ client, path, reader, signal }, read);
-    if (layout?.version === 2) return (await this.#settings(signal))?.isPaused ?? false;
+    if (layout !== undefined && layout.version > 1) return (await this.#settings(signal))?.isPaused ?? false;
     // A queue that is being deleted has neither.
     return layout !== undefined && !isActive && records !== undefined;
   }
@@ -94,7 +95,8 @@ export class JobInspector<T, Result, Data> {
     if (!seesLingering && (await new Expiry(reader, layout, keep).of(record)) <= now) return undefined;
     const isDelayed =
       place?.state === 'delayed' && record.ticket.isDelayed && (hasWorkers || record.ticket.dueAt > now);
-    const state = claim ? 'running' : (record.end?.state ?? (isDelayed ? 'delayed' : 'waiting'));
+    const unfinished = place?.state === 'dependent' ? place.state : isDelayed ? 'delayed' : 'waiting';
+    const state = claim ? 'running' : (record.end?.state ?? unfinished);
     return { info: await this.#toInfo(survey, record, state, claim), path: (claim ?? place)?.path };
   }
 
@@ -178,6 +180,9 @@ export class JobInspector<T, Result, Data> {
     claim?: Claim,
   ): Promise<JobInfo<T, Result, Data>> {
     const { serializer } = this.#store;
+    const { gate, ticket, end } = record;
+    if (claim === undefined && gate !== undefined && ticket.isDependent && end === undefined)
+      return { ...toInfo(serializer, record, state), waitsFor: await readUnfinished(reader, layout.path, gate) };
     if (claim === undefined) return toInfo(serializer, record, state);
     const [holder, znode] = await Promise.all([
       reader.data(`${layout.workers}/${claim.worker}`),
@@ -206,8 +211,14 @@ const sizeIn = (survey: Survey, state: JobState): number =>
   state === 'running' ? survey.running : Math.min(sizeOf(survey.folders[state]), keptCountOf(survey, state));
 
 function countTickets({ records, running, folders }: Survey): JobCounts {
-  const { delayed, failed, done } = folders;
-  return toCounts(records, { running, delayed: sizeOf(delayed), failed: sizeOf(failed), done: sizeOf(done) });
+  const { delayed, dependent, failed, done } = folders;
+  return toCounts(records, {
+    running,
+    delayed: sizeOf(delayed),
+    dependent: sizeOf(dependent),
+    failed: sizeOf(failed),
+    done: sizeOf(done),
+  });
 }
 
 async function countKept(survey: Survey, state: Ended): Promise<number> {

@@ -36,8 +36,7 @@ export async function waitForResult<Result>(
 ): Promise<Result> {
   const loop = new RecipeLoop(client, path);
   const watches = new OneShotWatches(client, loop.wake);
-  // A record's path is the same for any number of partitions.
-  const recordPath = new JobLayout(path, 1).recordOf(id);
+  const recordPath = JobLayout.recordIn(path, id);
   let awaited = added;
   const read = async (): Promise<ZnodeData | undefined> => {
     try {

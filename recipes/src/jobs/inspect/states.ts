@@ -70,7 +70,8 @@ export async function* sectionsOf(
     ]);
     yield { folders: permits ? folders.delayed : [], order: 'ticket', throttled: 'only' };
     yield blocked;
-  } else yield { folders: folders[state], order: 'newest', cut: after(now - keep[state].ageMs) };
+  } else if (state === 'dependent') yield { folders: folders.dependent, order: 'ticket' };
+  else yield { folders: folders[state], order: 'newest', cut: after(now - keep[state].ageMs) };
 }
 
 /** The jobs behind their key. @param only those whose own time gives them this state */

@@ -99,7 +99,8 @@ export class Surveyor {
       if (layout === undefined) return undefined;
       this.#found = layout;
       const hasRead = (state: TicketState) => guess.foldersOf(state).length >= layout.foldersOf(state).length;
-      if (layout.partitions === guess.partitions || states.every(hasRead)) return { ...survey, layout };
+      const isSame = layout.partitions === guess.partitions && layout.version === guess.version;
+      if (isSame || states.every(hasRead)) return { ...survey, layout };
     }
   }
 
@@ -108,7 +109,7 @@ export class Surveyor {
     const { time } = this.#own;
     const foldersOf = (state: TicketState) =>
       filledFolders(reader, states.includes(state) ? layout.foldersOf(state) : []);
-    const [jobs, [running = 0, workers], keepDone, keepFailed, waiting, delayed, blocked, done, failed] =
+    const [jobs, [running = 0, workers], keepDone, keepFailed, waiting, delayed, blocked, done, failed, dependent] =
       await Promise.all([
         reader.data(layout.jobs),
         reader.sizes([layout.running, layout.workers]),
@@ -119,6 +120,7 @@ export class Surveyor {
         foldersOf('blocked'),
         foldersOf('done'),
         foldersOf('failed'),
+        foldersOf('dependent'),
       ]);
     const hasWorkers = workers !== 0 || this.#own.hasWorkers();
     // Our own clock may be wrong, so it judges no age that a worker is there to judge.
@@ -131,7 +133,7 @@ export class Surveyor {
       records: jobs?.stat.numChildren ?? 0,
       running,
       hasWorkers,
-      folders: { waiting, delayed, blocked, done, failed },
+      folders: { waiting, delayed, blocked, done, failed, dependent },
       keep: { done: trusted(keepDone), failed: trusted(keepFailed) },
       now: Math.max(time.isKnown ? time.earliest : client.clock.wallTime(), jobs?.stat.mtime ?? 0),
     };

@@ -89,8 +89,7 @@ export class JobWatch<T, Result, Data> implements AsyncIterator<JobInfo<T, Resul
 
   async #step(): Promise<Next<JobInfo<T, Result, Data>>> {
     const { path, inspector } = this.#scope;
-    // A record's path is the same for any number of partitions.
-    const paths = [new JobLayout(path, 1).recordOf(this.#id), ...(this.#path === undefined ? [] : [this.#path])];
+    const paths = [JobLayout.recordIn(path, this.#id), ...(this.#path === undefined ? [] : [this.#path])];
     const unwatched = paths.filter((each) => !this.#watches.has(each));
     if (unwatched.length === 0 && this.#path !== undefined) return SLEEP;
     const areThere = await Promise.all(unwatched.map((each) => this.#watch(each)));

@@ -2,6 +2,7 @@
 import { ZooKeeperError } from 'zookeeper-client-ts';
 import { shareClasses } from 'zookeeper-client-ts/internal';
 import type { JobFailure } from '../../work/stored-failure.ts';
+import { timeOf } from './ticket.ts';
 
 /** The job has failed for good, or its result could not be stored. */
 export class JobFailedError extends ZooKeeperError {
@@ -28,6 +29,13 @@ export class JobCancelledError extends ZooKeeperError {
     this.id = id;
   }
 }
+
+/** @param expiry as in the job's record */
+export const toExpiredFailure = (path: string, id: string, expiry: string): JobFailure => ({
+  name: 'JobExpiredError',
+  message: `the job ${id} of ${path} had not started at ${new Date(timeOf(expiry)).toISOString()} (expiresAt)`,
+  code: 'JOB_EXPIRED',
+});
 
 /** The queue has no job of this id. */
 export class JobNotFoundError extends ZooKeeperError {

@@ -13,6 +13,8 @@ export interface JobCounts {
    * The count also has the next job of each key that is at its limit.
    */
   readonly delayed: number;
+  /** They wait for the jobs that their option `after` names. */
+  readonly dependent: number;
   readonly running: number;
   readonly failed: number;
   readonly done: number;
@@ -32,19 +34,21 @@ export const sum = (numbers: readonly number[]): number => numbers.reduce((total
 /** With multiRead, one request reads the stats of the folders, so the counts are of one moment. */
 export async function countJobs(reader: Reader, layout: JobLayout): Promise<JobCounts> {
   const count = async (folders: readonly string[]) => sum(await reader.sizes(folders));
-  const [all, running, delayed, failed, done] = await Promise.all([
+  const [all, running, delayed, dependent, failed, done] = await Promise.all([
     count([layout.jobs]),
     count([layout.running]),
     count(layout.foldersOf('delayed')),
+    count(layout.foldersOf('dependent')),
     count(layout.foldersOf('failed')),
     count(layout.foldersOf('done')),
   ]);
-  return toCounts(all, { delayed, running, failed, done });
+  return toCounts(all, { delayed, dependent, running, failed, done });
 }
 
 /** The records that are in no other state are waiting. */
-export function toCounts(records: number, { delayed, running, failed, done }: Omit<JobCounts, 'waiting'>): JobCounts {
-  return { waiting: Math.max(records - running - delayed - failed - done, 0), delayed, running, failed, done };
+export function toCounts(records: number, others: Omit<JobCounts, 'waiting'>): JobCounts {
+  const { delayed, dependent, running, failed, done } = others;
+  return { waiting: Math.max(records - sum(Object.values(others)), 0), delayed, dependent, running, failed, done };
 }
 
 /** The first folders, as many as one round trip should list. At least one. */

@@ -93,8 +93,10 @@ export class Locator {
 
   #placesOf({ ticket, end }: JobRecord): TicketPlace[] {
     const layout = this.#layout;
-    return end
-      ? [{ state: end.state, path: layout.endedTicketOf(ticket, end) }]
-      : (['blocked', 'delayed', 'waiting'] as const).map((state) => ({ state, path: layout.ticketOf(state, ticket) }));
+    if (end) return [{ state: end.state, path: layout.endedTicketOf(ticket, end) }];
+    const states = ticket.isDependent
+      ? (['blocked', 'dependent'] as const)
+      : (['blocked', 'delayed', 'waiting'] as const);
+    return states.map((state) => ({ state, path: layout.ticketOf(state, ticket) }));
   }
 }

@@ -8,6 +8,8 @@
  * Without data the queue is active, and has no limits.
  *
  * A call that lowers the queue's rate adds `"former":{"rate":{…},"nextAt":…}`: see `start-times.ts`.
+ *
+ * A queue of layout 3 has `"layout":3`, by which its running workers learn of that.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkOptions, optionNames } from 'zookeeper-client-ts/internal';
@@ -80,6 +82,7 @@ export interface Settings {
   readonly limits: JobLimits;
   /** What the queue's rate had counted before it was lowered. */
   readonly former?: Counted | undefined;
+  readonly layout?: 3 | undefined;
 }
 
 export const NO_LIMITS: JobLimits = {};
@@ -167,10 +170,15 @@ export function decodeRate(stored: unknown): Rate | undefined {
 /** Undefined if somebody else has written the text. No job may run then, because its limits are unknown. */
 export function decodeSettings(text: string): Settings | undefined {
   try {
-    const { paused, limits = NO_LIMITS, former } = text === '' ? { paused: 0 } : JSON.parse(text);
+    const { paused, limits = NO_LIMITS, former, layout } = text === '' ? { paused: 0 } : JSON.parse(text);
     if (![0, 1, 2, 3].includes(paused)) return undefined;
     const rate = Number.isFinite(former?.nextAt) ? decodeRate(former.rate) : undefined;
-    return { isPaused: paused % 2 === 1, limits: toLimits(limits), former: rate && { rate, nextAt: former.nextAt } };
+    return {
+      isPaused: paused % 2 === 1,
+      limits: toLimits(limits),
+      former: rate && { rate, nextAt: former.nextAt },
+      layout,
+    };
   } catch {
     return undefined;
   }

@@ -2,8 +2,9 @@
  * A job's ticket: the name of an empty znode, whose folder is the job's state. The name holds all that is needed to
  * choose a job and to move it, so neither needs its data. Names sort in the order in which jobs run.
  *
- *     ticket = priority dueAt "-" serial "-" delayed "-" attempts "-" crashes "-" kib "-" key-length "-" key [ id ]
+ *     ticket = priority dueAt "-" serial "-" waits "-" attempts "-" crashes "-" kib "-" key-length "-" key [ id ]
  *
+ * `waits` is 0, plus 1 for a job that is delayed, plus 2 for one that is dependent.
  * Numbers are in base 36. `priority` has 5 digits and is raised by 2^21, and `dueAt` has 9. `key` and `id` are escaped
  * like the names of locks. An id that equals the serial is left out.
  *
@@ -25,6 +26,8 @@ export interface Ticket {
    * throttled one comes back (`key-permits.ts`).
    */
   readonly isDelayed: boolean;
+  /** Whether its inputs must be looked at before it may run. That also holds for a failed job that has inputs. */
+  readonly isDependent?: boolean | undefined;
   /** The attempts that have ended. */
   readonly attempts: number;
   readonly crashes: number;
@@ -37,32 +40,32 @@ export const PRIORITY_MAX = 2 ** 21;
 const TIME_DIGITS = 9;
 /** In a name with a time: behind that, the priority with `dueAt`, and the serial. */
 const DELAYED_AT = TIME_DIGITS + 1 + (5 + TIME_DIGITS + 1) + (20 + 1);
-const TICKET = /^([0-9a-z]{5})([0-9a-z]{9})-([0-9a-z]{20})-([01])-(\w+)-(\w+)-(\w+)-(\w+)-/;
+const TICKET = /^([0-9a-z]{5})([0-9a-z]{9})-([0-9a-z]{20})-([0-3])-(\w+)-(\w+)-(\w+)-(\w+)-/;
 
 const fixed = (value: number, digits: number): string => value.toString(36).padStart(digits, '0');
 const fromBase36 = (digits: string | undefined): number => Number.parseInt(digits ?? '', 36);
 
 export function toTicket(fields: Omit<Ticket, 'name'>): Ticket {
-  const { id, serial, priority, dueAt, isDelayed, attempts, crashes, kib, key } = fields;
+  const { id, serial, priority, dueAt, isDelayed, isDependent = false, attempts, crashes, kib, key } = fields;
   const keyName = key === undefined ? '' : toZnodeName(key);
   const name = [
     fixed(priority + PRIORITY_MAX, 5) + fixed(dueAt, TIME_DIGITS),
     serial,
-    isDelayed ? 1 : 0,
+    (isDelayed ? 1 : 0) + (isDependent ? 2 : 0),
     attempts.toString(36),
     crashes.toString(36),
     kib.toString(36),
     keyName.length.toString(36),
     id === serial ? keyName : keyName + toZnodeName(id),
   ].join('-');
-  return { name, id, serial, priority, dueAt, isDelayed, attempts, crashes, kib, key };
+  return { name, id, serial, priority, dueAt, isDelayed, isDependent, attempts, crashes, kib, key };
 }
 
 /** Undefined if the name is no ticket. */
 export function readTicket(name: string): Ticket | undefined {
   const match = TICKET.exec(name);
   if (match === null) return undefined;
-  const [{ length }, priority, dueAt, serial = '', delayed, attempts, crashes, kib, keyLength] = match;
+  const [{ length }, priority, dueAt, serial = '', waits, attempts, crashes, kib, keyLength] = match;
   const idAt = length + fromBase36(keyLength);
   const id = idAt === name.length ? serial : fromZnodeName(name.slice(idAt));
   if (!id) return undefined;
@@ -72,7 +75,8 @@ export function readTicket(name: string): Ticket | undefined {
     serial,
     priority: fromBase36(priority) - PRIORITY_MAX,
     dueAt: fromBase36(dueAt),
-    isDelayed: delayed === '1',
+    isDelayed: waits === '1' || waits === '3',
+    isDependent: waits === '2' || waits === '3',
     attempts: fromBase36(attempts),
     crashes: fromBase36(crashes),
     kib: fromBase36(kib),

@@ -5,7 +5,7 @@ import type { HeldJob, Job } from './job.ts';
 
 /** What stands behind the handle. */
 export interface AttemptActions<Result>
-  extends Pick<Job<unknown>, 'signal' | 'followUp' | 'write' | 'progress' | 'snooze'> {
+  extends Pick<Job<unknown>, 'signal' | 'inputs' | 'followUp' | 'write' | 'progress' | 'snooze'> {
   /** Data that it refuses without asking the server makes it throw, so no later update builds on that. */
   update(data: unknown): Promise<void>;
   complete(result: Result): Promise<void>;
@@ -51,6 +51,7 @@ export class JobHandle<T, Result> implements HeldJob<T, Result> {
     Object.defineProperty(this, 'signal', JobHandle.#signalProperty);
   }
 
+  readonly inputs: Job<T>['inputs'] = (options) => this.#of.inputs(options);
   readonly followUp: Job<T>['followUp'] = (queue, data, options) => this.#of.followUp(queue, data, options);
   readonly write: Job<T>['write'] = (ops) => this.#of.write(ops);
   readonly progress: Job<T>['progress'] = (value) => this.#of.progress(value);

@@ -22,7 +22,9 @@ export const jobsIn = async (queue, ids) =>
   toPlain(Object.fromEntries(await Promise.all(ids.map(async (id) => [id, await queue.getJob(id)]))));
 
 export const untilCounts = ({ expect }, queue, counts) =>
-  expect.poll(() => queue.counts()).toEqual({ waiting: 0, delayed: 0, running: 0, failed: 0, done: 0, ...counts });
+  expect
+    .poll(() => queue.counts())
+    .toEqual({ waiting: 0, delayed: 0, dependent: 0, running: 0, failed: 0, done: 0, ...counts });
 
 const STATES = {
   done: { state: 'done', result: { of: 'done' } },
@@ -69,7 +71,7 @@ const inEveryState = (partitions) => ({
     const jobs = await jobsIn(queue, IDS);
     expect(jobs).toMatchObject(STATES);
     expect(jobs).toMatchObject(seen);
-    expect(await queue.counts()).toEqual({ waiting: 6, delayed: 2, running: 1, failed: 1, done: 1 });
+    expect(await queue.counts()).toEqual({ waiting: 6, delayed: 2, dependent: 0, running: 1, failed: 1, done: 1 });
     expect(await queue.isPaused()).toBe(true);
     await expect(queue.result('failed')).rejects.toThrow('for good');
     // A known id adds nothing, and a new job goes to the end of its key's line.

@@ -193,7 +193,7 @@ describe('where', () => {
       expect(await ask((queue) => queue.getJobs(state))).toEqual(all.filter((job) => !isOdd(job)));
     }
     expect(await ask((queue) => queue.retryAll('failed', { where: ({ id }) => id === 'failed2' }))).toBe(1);
-    expect(await counts()).toEqual({ done: 3, failed: 2, running: 6, delayed: 3, waiting: 4 });
+    expect(await counts()).toEqual({ done: 3, failed: 2, running: 6, dependent: 0, delayed: 3, waiting: 4 });
   });
 
   it('changes nothing if it is no function, is async, throws, or is aborted', async () => {

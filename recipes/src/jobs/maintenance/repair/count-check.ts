@@ -24,6 +24,7 @@ export async function checkCounts(
     [layout.running],
     [layout.keys],
     ...TICKET_STATES.map((state) => layout.foldersOf(state)),
+    layout.foldersOf('dependent'),
   ];
   const statsOf = async (paths: readonly string[]) =>
     (await Promise.all(paths.map((path) => reader.data(path)))).flatMap((znode) => znode?.stat ?? []);
@@ -33,11 +34,13 @@ export async function checkCounts(
   const isNew = ({ czxid }: Stat) => head && repaired && czxid > head.mzxid && czxid >= repaired.mzxid;
   if (stats.flat().some(isNew)) return 'folders were missing';
   const sizes = stats.map((folders) => sum(folders.map(({ numChildren }) => numChildren)));
-  const [jobs = 0, running = 0, keys = 0, waiting = 0, delayed = 0, blocked = 0, done = 0, failed = 0] = sizes;
-  const tickets = waiting + delayed + blocked + done + failed;
+  const [jobs = 0, running = 0, keys = 0, waiting = 0, delayed = 0, blocked = 0, done = 0, failed = 0, dependent = 0] =
+    sizes;
+  const tickets = waiting + delayed + blocked + done + failed + dependent;
+  const holders = waiting + delayed + dependent + running;
   if (jobs > tickets + running) return `${jobs - tickets - running} jobs have no ticket`;
   if (jobs < tickets) return `${tickets - jobs} tickets have no job`;
-  if (keys > waiting + delayed + running) return `${keys - waiting - delayed - running} keys have no holder`;
+  if (keys > holders) return `${keys - holders} keys have no holder`;
   if (waiting === 0) await onIdle(jobs);
   if (blocked <= running || keys > KEYS_MAX) return undefined;
   const links = sum(await reader.sizes((await reader.children(layout.keys)).map((name) => `${layout.keys}/${name}`)));

@@ -3,7 +3,7 @@
  *
  * What must always hold: a list only raises a suspicion, because jobs move meanwhile. A second read confirms it.
  */
-import { hasCode, type Stat } from 'zookeeper-client-ts';
+import { hasCode, type Stat, type Zxid } from 'zookeeper-client-ts';
 import { getOrCreate } from 'zookeeper-client-ts/internal';
 import { fromZnodeName } from '../../../children/znode-names.ts';
 import { toGroups } from '../../../requests/batches.ts';
@@ -39,7 +39,7 @@ export interface Inventory {
 }
 
 /** In the direction in which jobs usually move, so that few slip through. */
-const ORDER = ['blocked', 'delayed', 'waiting', 'running', 'done', 'failed'] as const;
+const ORDER = ['blocked', 'dependent', 'delayed', 'waiting', 'running', 'done', 'failed'] as const;
 /** So many records are in memory at once. */
 const SLICE = 64;
 
@@ -106,7 +106,7 @@ const isAstray = ({ state, ticket }: Seen): boolean => state === 'blocked' && ti
 async function* listAll(reader: Reader, layout: JobLayout): AsyncGenerator<Seen> {
   for (const state of ORDER) {
     const filled = await filledFolders(reader, state === 'running' ? [layout.running] : layout.foldersOf(state));
-    const read = state === 'waiting' || state === 'blocked' ? readTicket : readPrefixed;
+    const read = state === 'waiting' || state === 'blocked' || state === 'dependent' ? readTicket : readPrefixed;
     while (filled.length > 0) {
       const listing = filled.splice(0, firstToList(filled).length).map(async ({ folder, size }) =>
         (await reader.children(folder, size * NAME_BYTES)).flatMap((name) => {
@@ -122,7 +122,11 @@ async function* listAll(reader: Reader, layout: JobLayout): AsyncGenerator<Seen>
 /** When the job joined the FIFO of its key, and its record's version. Undefined if the ticket is no longer its own. */
 export async function readJoining(reader: Reader, layout: JobLayout, ticket: Ticket): Promise<Stat | undefined> {
   const znode = await unlessHidden(reader.data(layout.recordOf(ticket.id), (ticket.kib + 1) * 1024));
-  return znode && decodeRecord(znode.data)?.ticket.name === ticket.name ? znode.stat : undefined;
+  const record = znode && decodeRecord(znode.data);
+  if (znode === undefined || record?.ticket.name !== ticket.name) return undefined;
+  // An input must stay ahead of the job that has marked it.
+  const joined = record.awaited?.joined;
+  return joined === undefined ? znode.stat : { ...znode.stat, mzxid: BigInt(joined) as Zxid };
 }
 
 export async function inSlices<Item>(items: readonly Item[], work: (item: Item) => Promise<unknown>): Promise<void> {

@@ -1,0 +1,201 @@
+/**
+ * Does the work that transactions leave behind in notices. The end of an input concerns any number of jobs, and a job has
+ * up to 10,000 inputs, so one transaction can't do it.
+ *
+ * The client that has posted a notice follows it at once. If that client dies, a worker does: see `maintenance/notice-sweep.ts`.
+ *
+ * What must always hold:
+ * - A notice is deleted last. Each step before may be repeated, also by two clients at once.
+ * - Whoever deletes a gate's child reads the gate afterwards. So of two last inputs, at least one sees it empty.
+ */
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { getOrCreate, isOutage, isSessionOver } from 'zookeeper-client-ts/internal';
+import { toGroups } from '../../requests/batches.ts';
+import { Reader } from '../../requests/reader.ts';
+import { LocalSemaphore } from '../../waiting/local-semaphore.ts';
+import type { ServerTime } from '../../work/server-time.ts';
+import { decodeOwner, type Edge, GraphPaths, type Notice, type PostedNotice } from '../store/graph.ts';
+import type { JobStore } from '../store/job-store.ts';
+import { JobLayout } from '../store/layout.ts';
+import { decodeRecord } from '../store/record.ts';
+import { decodeSettings, hasTenants, NO_LIMITS } from '../store/settings.ts';
+import { Commits, unmarked } from '../transaction/commits.ts';
+import { type Advance, type Dependent, detach, failAtEdge, failUnlinked, makeDue } from './advance.ts';
+import { link } from './link.ts';
+import { deleteAll, dropOutcomes, unlink } from './unlink.ts';
+
+type Store = Pick<JobStore<unknown>, 'path' | 'report' | 'onOutcome'>;
+
+interface End extends PostedNotice {
+  readonly notice: Extract<Notice, { outcome: string }>;
+}
+
+const JOBS_AT_ONCE = 64;
+const ENDS_MAX = 1_024;
+const EDGES_MAX = 1_024;
+
+export class Notices {
+  readonly #client: CuratorFramework;
+  readonly #store: Store;
+  readonly #reader: Reader;
+  readonly #commits: Commits;
+  readonly #jobs = new LocalSemaphore(JOBS_AT_ONCE);
+  /** By the path of the notice. They never reject. */
+  readonly #following = new Map<string, Promise<void>>();
+  /** The ends that share the next requests. */
+  #next: { readonly ends: End[]; readonly delivered: Promise<void> } | undefined;
+  #delivering: Promise<void> = Promise.resolve();
+
+  constructor(client: CuratorFramework, store: Store, time?: ServerTime) {
+    this.#client = client;
+    this.#store = store;
+    this.#reader = new Reader(client);
+    this.#commits = new Commits(client, unmarked(client, store.path), { time, onNotices: this.follow });
+  }
+
+  /** Resolves when they were followed, or left to the workers. It does not wait for the notices that this posts. Never rejects. */
+  readonly follow = async (notices: readonly PostedNotice[]): Promise<void> => {
+    const following = notices.map((posted) =>
+      getOrCreate(this.#following, posted.path, () =>
+        this.#follow(posted).finally(() => this.#following.delete(posted.path)),
+      ),
+    );
+    await Promise.all(following);
+  };
+
+  get isBusy(): boolean {
+    return this.#following.size > 0;
+  }
+
+  /** Resolves when no notice is being followed. */
+  async drained(): Promise<void> {
+    while (this.#following.size > 0) await Promise.all(this.#following.values());
+    await this.#commits.drained();
+  }
+
+  async #follow({ queue, path, notice }: PostedNotice): Promise<void> {
+    if ('outcome' in notice) return await this.#enqueue({ queue, path, notice });
+    await this.#jobs.acquire();
+    try {
+      await this.#attend(queue, notice.id, notice.gate);
+      await deleteAll(this.#client, [path]);
+    } catch (error) {
+      this.#report(error);
+    } finally {
+      this.#jobs.release();
+    }
+  }
+
+  async #attend(queue: string, id: string, named: string | undefined): Promise<void> {
+    const reader = this.#reader;
+    const znode = named === undefined ? await reader.data(JobLayout.recordIn(queue, id)) : undefined;
+    const gate = named ?? (znode && decodeRecord(znode.data)?.gate);
+    if (gate === undefined) return;
+    const linked = await link(this.#client, queue, id, gate);
+    if (linked === undefined) return await unlink(this.#client, queue, gate);
+    const { layout, record, failure } = linked;
+    const { serial, kib, key, isDependent } = record.ticket;
+    if (!isDependent) return;
+    const dependent = { layout, id, kib, gate };
+    if (failure !== undefined) return await this.#advance(dependent, failUnlinked(dependent, serial, failure));
+    const [owner, settings] = await Promise.all([
+      reader.data(layout.graph.gateOf(gate)),
+      key === undefined ? undefined : reader.data(layout.settings),
+    ]);
+    if (owner?.stat.numChildren === 0) await this.#advance(dependent, makeDue(dependent));
+    else if (hasTenants((settings && decodeSettings(settings.data.toString())?.limits) ?? NO_LIMITS))
+      await this.#advance(dependent, detach(dependent));
+  }
+
+  #enqueue(end: End): Promise<void> {
+    if (this.#next === undefined || this.#next.ends.length === ENDS_MAX) {
+      const ends: End[] = [];
+      this.#delivering = this.#delivering.then(() => {
+        if (this.#next?.ends === ends) this.#next = undefined;
+        return this.#deliverOrReport(ends);
+      });
+      this.#next = { ends, delivered: this.#delivering };
+    }
+    this.#next.ends.push(end);
+    return this.#next.delivered;
+  }
+
+  /** An end that is refused must not hold up the others. */
+  async #deliverOrReport(ends: readonly End[]): Promise<void> {
+    try {
+      await this.#deliver(ends);
+    } catch (error) {
+      if (ends.length === 1 || isLeftToWorkers(error)) return this.#report(error);
+      for (const end of ends) await this.#deliverOrReport([end]);
+    }
+  }
+
+  async #deliver(ends: readonly End[]): Promise<void> {
+    const listing = ends.map(async ({ queue, notice: { outcome, failure } }) => {
+      const paths = new GraphPaths(queue);
+      const edges = (await this.#reader.children(paths.outcomeOf(outcome))).flatMap((name) => {
+        const edge = paths.readEdge(name);
+        return edge === undefined ? [] : { ...edge, path: `${paths.outcomeOf(outcome)}/${name}`, failure };
+      });
+      return { queue, outcome, edges, isNeeded: failure === undefined && edges.length > 0 };
+    });
+    const outcomes = await Promise.all(listing);
+    for (const edges of toGroups(
+      outcomes.flatMap(({ edges }) => edges),
+      EDGES_MAX,
+    )) {
+      const layouts = new Map<string, Promise<JobLayout | undefined>>();
+      const done = edges.filter(({ failure }) => failure === undefined);
+      await deleteAll(
+        this.#client,
+        done.map(({ queue, gate, index }) => `${new GraphPaths(queue).gateOf(gate)}/${index}`),
+      );
+      const opening = [...new Map(done.map((edge) => [edge.gate, edge])).values()].map(async (edge) => {
+        const dependent = await this.#readGate(edge, layouts);
+        if (dependent?.isOpen) await this.#advance(dependent, makeDue(dependent));
+      });
+      const failing = edges.map(async ({ path, failure, ...edge }) => {
+        if (failure === undefined) return;
+        const dependent = await this.#readGate(edge, layouts);
+        await (dependent
+          ? this.#advance(dependent, failAtEdge(dependent, path, failure))
+          : deleteAll(this.#client, [path]));
+      });
+      for (const each of await Promise.allSettled([...opening, ...failing]))
+        if (each.status === 'rejected') throw each.reason;
+    }
+    await dropOutcomes(
+      this.#client,
+      outcomes.filter(({ isNeeded }) => !isNeeded),
+    );
+    await deleteAll(
+      this.#client,
+      ends.map(({ path }) => path),
+    );
+  }
+
+  /** Undefined if the gate or its queue is gone. */
+  async #readGate(
+    { queue, gate }: Edge,
+    layouts: Map<string, Promise<JobLayout | undefined>>,
+  ): Promise<(Dependent & { readonly isOpen: boolean }) | undefined> {
+    const [znode, layout] = await Promise.all([
+      this.#reader.data(new GraphPaths(queue).gateOf(gate)),
+      getOrCreate(layouts, queue, () => JobLayout.read(this.#reader, queue)),
+    ]);
+    return znode && layout && { ...decodeOwner(znode.data), layout, gate, isOpen: znode.stat.numChildren === 0 };
+  }
+
+  async #advance({ layout }: Dependent, change: Advance): Promise<void> {
+    const failed = await this.#commits.commit(change);
+    if (failed !== undefined && layout.path === this.#store.path) this.#store.onOutcome(failed, undefined);
+  }
+
+  #report(error: unknown): void {
+    if (!isLeftToWorkers(error)) this.#store.report(error);
+  }
+}
+
+/** The notice stays, and this is no news. A folder is missing while its queue is destroyed, or until a worker repairs it. */
+const isLeftToWorkers = (error: unknown): boolean =>
+  isOutage(error) || isSessionOver(error) || hasCode(error, 'CLIENT_CLOSED', 'NO_NODE');

@@ -1,0 +1,50 @@
+/** Reads the inputs of a job: their results for its handler, and those that it still waits for. */
+import { toGroups } from '../../requests/batches.ts';
+import type { Reader } from '../../requests/reader.ts';
+import { UnrecoverableError } from '../../work/failure-policy.ts';
+import { JobFailedError } from '../store/errors.ts';
+import {
+  decodeOutcome,
+  describeFailure,
+  GraphPaths,
+  type Input,
+  LARGE,
+  LINKING,
+  stateOfOutcome,
+} from '../store/graph.ts';
+
+const GROUP_MAX = 2_048;
+/** Most results are smaller. A wrong guess costs further requests. */
+const RESULT_BYTES = 700;
+
+/** In the order of `after`. @throws JobFailedError if one has no result; UnrecoverableError if its queue was destroyed */
+export async function readResults(reader: Reader, queue: string, gate: string): Promise<unknown[]> {
+  const paths = new GraphPaths(queue);
+  const list = await reader.data(paths.listOf(gate));
+  if (list === undefined) throw new UnrecoverableError(`the job of ${queue} was replaced, and its inputs are gone`);
+  const read = async (input: Input): Promise<unknown> => {
+    const theirs = new GraphPaths(input.queue);
+    let znode = await reader.data(theirs.outcomeOf(input.outcome), RESULT_BYTES);
+    const isLarge = znode?.data.length === LARGE.length && znode.data.toString() === LARGE;
+    if (isLarge) znode = await reader.data(theirs.resultOf(input.outcome), Number.POSITIVE_INFINITY);
+    if (znode === undefined || stateOfOutcome(znode.data) !== 'done')
+      throw new UnrecoverableError(describeFailure(input, undefined));
+    const { error, result } = decodeOutcome(znode.data);
+    if (error !== undefined) throw new JobFailedError(input.queue, input.id, error);
+    return result === undefined ? undefined : JSON.parse(result);
+  };
+  const results: unknown[] = [];
+  for (const group of toGroups(paths.decodeList(list.data), GROUP_MAX))
+    results.push(...(await Promise.all(group.map(read))));
+  return results;
+}
+
+/** The inputs that are not done. */
+export async function readUnfinished(reader: Reader, queue: string, gate: string): Promise<Omit<Input, 'outcome'>[]> {
+  const paths = new GraphPaths(queue);
+  const [list, names] = await Promise.all([reader.data(paths.listOf(gate)), reader.children(paths.gateOf(gate))]);
+  const children = new Set(names);
+  return (list === undefined ? [] : paths.decodeList(list.data))
+    .filter((_, index) => children.has(LINKING) || children.has(`${index}`))
+    .map(({ queue, id }) => ({ queue, id }));
+}

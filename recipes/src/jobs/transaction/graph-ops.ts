@@ -1,0 +1,95 @@
+/**
+ * What a transaction adds in layout 3: for jobs that others wait for, that wait themselves, or that expire. It leaves all
+ * that concerns another job to a notice.
+ */
+import type { TransactionOp } from 'zookeeper-client-ts';
+import type { TransactionOutcome } from 'zookeeper-client-ts/internal';
+import type { Reader } from '../../requests/reader.ts';
+import { describeFailure, encodeOutcome, FAILED, LARGE, type Notice, type PostedNotice } from '../store/graph.ts';
+import { createOp, deleteOp, type JobLayout, writeOp } from '../store/layout.ts';
+import type { JobRecord } from '../store/record.ts';
+import type { Ticket } from '../store/ticket.ts';
+
+/** What these operations need of their transaction. */
+export interface GraphScope {
+  readonly reader: Reader;
+  readonly ops: TransactionOp[];
+  newSerial(): string;
+  tidy(ops: readonly TransactionOp[]): Promise<TransactionOutcome>;
+}
+
+/** A transaction has room for a second copy of a result up to this size. */
+const COPIED_BYTES_MAX = 128 * 1024;
+
+interface LargeResult {
+  /** The path of the job's record. */
+  readonly subject: string;
+  readonly path: string;
+  readonly text: string;
+  readonly claim: string;
+}
+
+export class GraphOps {
+  readonly notices: PostedNotice[] = [];
+  /** They must be stored before the transaction is sent. */
+  readonly largeResults: LargeResult[] = [];
+  /** The serials of the jobs that have a notice. */
+  readonly #attended = new Set<string>();
+  /** The paths of znodes that somebody has deleted. */
+  readonly #lost = new Set<string>();
+
+  /** For an unfinished job that was read. Without this, one whose outcome or expiry is missing could never end. */
+  async load({ reader }: GraphScope, layout: JobLayout, { awaited, expiry }: JobRecord): Promise<void> {
+    const paths = [awaited && layout.graph.outcomeOf(awaited.outcome), expiry && layout.expiryOf(expiry)];
+    const check = async (path: string | undefined) => path && !(await reader.data(path)) && this.#lost.add(path);
+    await Promise.all(paths.map(check));
+  }
+
+  /** Has somebody look at the inputs of a dependent job. */
+  attend(scope: GraphScope, layout: JobLayout, { id, serial }: Ticket, gate?: string): void {
+    if (!this.#attended.has(serial)) this.#post(scope, layout, { id, gate });
+    this.#attended.add(serial);
+  }
+
+  /** @param origin the job's claim, if a run ends */
+  onChange(scope: GraphScope, layout: JobLayout, origin: string, record: JobRecord, next: JobRecord | undefined): void {
+    const { id } = record.ticket;
+    const expiry = record.expiry !== next?.expiry && record.expiry && layout.expiryOf(record.expiry);
+    if (expiry && !this.#lost.has(expiry)) scope.ops.push(deleteOp(expiry));
+    const gate = record.end?.state === 'done' ? undefined : record.gate;
+    if (gate !== undefined && (next?.gate !== gate || next.end?.state === 'done'))
+      this.#post(scope, layout, { id, gate });
+    const outcome = record.end === undefined ? record.awaited?.outcome : undefined;
+    const isSame = next?.awaited?.outcome === outcome;
+    if (outcome === undefined || (isSame && next?.end === undefined)) return;
+    const path = layout.graph.outcomeOf(outcome);
+    if (this.#lost.has(path)) return;
+    if (!isSame || next?.end?.state !== 'done') {
+      const failure = describeFailure({ queue: layout.path, id }, isSame ? next : record.isCancelled && record);
+      scope.ops.push(writeOp(path, FAILED));
+      return this.#post(scope, layout, { outcome, failure });
+    }
+    const text = encodeOutcome(next);
+    const isLarge = Buffer.byteLength(text) > COPIED_BYTES_MAX;
+    const subject = layout.recordOf(id);
+    if (isLarge) this.largeResults.push({ subject, path: layout.graph.resultOf(outcome), text, claim: origin });
+    scope.ops.push(writeOp(path, isLarge ? LARGE : text));
+    this.#post(scope, layout, { outcome });
+  }
+
+  #post(scope: GraphScope, { path: queue, graph }: JobLayout, notice: Notice): void {
+    const path = `${graph.notices}/${scope.newSerial()}`;
+    scope.ops.push(createOp(path, JSON.stringify(notice)));
+    this.notices.push({ queue, path, notice });
+  }
+}
+
+/** It checks the claim, so only the job's present run can write. If that has ended, its transaction is refused too. */
+export async function storeLargeResult({ tidy }: GraphScope, { path, text, claim }: LargeResult): Promise<void> {
+  const isClaimed = { kind: 'check', path: claim } as const;
+  let outcome = await tidy([isClaimed, createOp(path, text)]);
+  // An earlier run may have come as far.
+  if (outcome.kind === 'refused' && outcome.code === 'NODE_EXISTS')
+    outcome = await tidy([isClaimed, writeOp(path, text)]);
+  if (outcome.kind === 'refused' && outcome.op !== isClaimed) throw outcome.error;
+}
