@@ -1,7 +1,7 @@
 /** One worker process of `jobs.ts`. It answers each order with a report. */
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Closable, type JobData, SYSTEMS, type SystemName, sharedNow } from './jobs-systems.ts';
+import { type Closable, SYSTEMS, type SystemName, sharedNow, type Work } from './jobs-systems.ts';
 
 export type Order =
   /** The worker continues until `stop`. */
@@ -42,15 +42,17 @@ let round = newRound();
 let worker: Closable | undefined;
 let notesStarts = false;
 
-async function work({ ms, addedAt }: JobData): Promise<string> {
+const work: Work = async ({ ms, addedAt, inputs }, readInputs) => {
   if (notesStarts) round.startTimes.push(sharedNow());
   if (addedAt !== undefined) round.waitsMs.push(sharedNow() - addedAt);
   if (ms > 0) await sleep(ms);
+  const results = inputs === undefined ? undefined : (await readInputs()).filter((result) => result === 'sent');
+  if (results?.length !== inputs) throw new Error(`a job has got ${results?.length} of ${inputs} results`);
   round.jobs++;
   round.lastEndedAt = sharedNow();
   round.firstEndedAt ||= round.lastEndedAt;
   return 'sent';
-}
+};
 
 /** On Linux, `maxRSS` starts at the size of the process that has forked this one. */
 function peakMb(): number {

@@ -192,6 +192,26 @@ export class Contestant implements AsyncDisposable {
     return { ...traffic, heapMb: growthOf('heapMb'), rssMb: growthOf('rssMb') };
   }
 
+  /**
+   * The time from the first call of the producer until the job that waits for all others has read their results.
+   * @param isBacklog no job starts before all are added. Otherwise the workers are idle.
+   */
+  fanIn(load: Load, isBacklog: boolean): Promise<{ readonly ms: number }> {
+    return this.#withQueue(async (producer, name) => {
+      await this.#startWorkers(load, name);
+      // The first use of a queue, and of this feature, is not timed.
+      await this.#measure({ ...load, jobs: 2 }, () => producer.fanIn([{ ms: 0 }]));
+      if (isBacklog) await producer.pause();
+      const jobs = load.jobs + 1;
+      const { rate } = await this.#measure({ ...load, jobs }, async () => {
+        await producer.fanIn(Array.from({ length: load.jobs }, () => ({ ms: 0 })));
+        if (isBacklog) await producer.resume();
+      });
+      await this.#send(load.workers, { kind: 'stop' });
+      return { ms: (1000 * jobs) / rate };
+    });
+  }
+
   /** The median time of a producer's call, in ms, in a queue that exists and has no workers. */
   async time(call: (producer: Producer, number: number) => Promise<unknown>): Promise<number> {
     const producer = this.#system.producer(newName());

@@ -11,7 +11,12 @@ export interface JobData {
   readonly ms: number;
   /** Only for jobs whose wait is measured. */
   readonly addedAt?: number;
+  /** Only for a job that waits for others: their number. */
+  readonly inputs?: number;
 }
+
+/** `inputs` reads the results of the jobs for which this one has waited. */
+export type Work = (data: JobData, inputs: () => Promise<unknown[]>) => Promise<string>;
 
 export interface Closable {
   close(): Promise<unknown>;
@@ -21,6 +26,8 @@ export interface Producer extends Closable {
   add(data: JobData, id?: string): Promise<unknown>;
   /** BullMQ has no keys. */
   addBulk(data: readonly JobData[], key?: string): Promise<unknown>;
+  /** Adds the jobs, and one that waits for all of them. */
+  fanIn(data: readonly JobData[]): Promise<unknown>;
   /** For all workers together. */
   limitRate(perSecond: number): Promise<unknown>;
   setSchedule(name: string, cron: string, data: JobData): Promise<unknown>;
@@ -34,7 +41,7 @@ export interface Producer extends Closable {
 /** A system as one process sees it. */
 export interface System extends Closable {
   producer(name: string): Producer;
-  worker(name: string, concurrency: number, work: (data: JobData) => Promise<string>): Promise<Closable>;
+  worker(name: string, concurrency: number, work: Work): Promise<Closable>;
   /** The bytes of all watch events so far; NaN if it is not counted. */
   eventBytes(): number;
 }
@@ -66,6 +73,10 @@ async function ours(port: number, countsEvents: boolean): Promise<System> {
       return {
         add: (data, id) => queue.add(data, { id }),
         addBulk: (all, key) => queue.addBulk(all.map((data) => ({ data, key }))),
+        async fanIn(all) {
+          const after = await queue.addBulk(all.map((data) => ({ data })));
+          await queue.add({ ms: 0, inputs: all.length }, { after });
+        },
         limitRate: (max) => queue.configure({ rate: { max, perMs: 1_000 } }),
         setSchedule: (schedule, cron, data) => queue.setSchedule(schedule, { cron }, data),
         counts: () => queue.counts(),
@@ -77,7 +88,7 @@ async function ours(port: number, countsEvents: boolean): Promise<System> {
     },
     async worker(name, concurrency, work) {
       const queue = queueAt(name);
-      queue.work((job) => work(job.data), { concurrency });
+      queue.work((job) => work(job.data, job.inputs), { concurrency });
       return queue;
     },
   };
@@ -96,8 +107,14 @@ interface BullQueue extends Pick<Producer, 'pause' | 'resume' | 'close'> {
   upsertJobScheduler(name: string, repeat: { pattern: string; tz: string }, job: { data: JobData }): Promise<unknown>;
 }
 
+interface BullJob {
+  readonly data: JobData;
+  getChildrenValues(): Promise<Record<string, unknown>>;
+}
+
 async function BullMQ(port: number): Promise<System> {
-  const { Queue, Worker } = peer('bullmq') as {
+  const { FlowProducer, Queue, Worker } = peer('bullmq') as {
+    FlowProducer: Class<Closable & { add(flow: unknown): Promise<unknown> }>;
     Queue: Class<BullQueue>;
     Worker: Class<Closable & { waitUntilReady(): Promise<unknown> }>;
   };
@@ -108,21 +125,25 @@ async function BullMQ(port: number): Promise<System> {
     eventBytes: () => Number.NaN,
     producer(name) {
       const queue = new Queue(name, { connection });
+      const flows = new FlowProducer({ connection });
+      const toNode = (data: JobData) => ({ name: 'job', queueName: name, data });
       return {
         add: (data, jobId) => queue.add('job', data, { jobId }),
         limitRate: (max) => queue.setGlobalRateLimit(max, 1_000),
         setSchedule: (schedule, pattern, data) => queue.upsertJobScheduler(schedule, { pattern, tz: 'UTC' }, { data }),
         counts: () => queue.getJobCounts(),
         addBulk: (all) => queue.addBulk(all.map((data) => ({ name: 'job', data }))),
+        fanIn: (all) => flows.add({ ...toNode({ ms: 0, inputs: all.length }), children: all.map(toNode) }),
         pause: () => queue.pause(),
         resume: () => queue.resume(),
         doneCount: () => queue.getCompletedCount(),
-        close: () => queue.close(),
+        close: () => Promise.all([queue.close(), flows.close()]),
       };
     },
     async worker(name, concurrency, work) {
       const options = { connection, concurrency, removeOnComplete: { count: KEPT_RESULTS } };
-      const worker = new Worker(name, (job: { data: JobData }) => work(job.data), options);
+      const perform = (job: BullJob) => work(job.data, () => job.getChildrenValues().then(Object.values));
+      const worker = new Worker(name, perform, options);
       await worker.waitUntilReady();
       return worker;
     },

@@ -83,6 +83,22 @@ const GROUPS: Record<string, (servers: Servers, rounds: number) => Promise<void>
     }
   },
 
+  /** One job waits for all others, as the parent of a flow does in BullMQ. The goal is half its time. */
+  async fanIn(servers, rounds) {
+    const loads: [title: string, load: Load, isBacklog: boolean][] = [
+      ['one worker, 50 in flight', instantLoad(1, 1_000), false],
+      ['all added before one starts', instantLoad(1, 1_000), true],
+      ['4 workers, 50 in flight', instantLoad(4, 1_000), false],
+      ['one worker, one at a time', { ...instantLoad(1, 1_000), concurrency: 1 }, false],
+      ['one worker, 50 in flight', instantLoad(1, 10_000), false],
+      ['one worker, 50 in flight', instantLoad(1, 10), false],
+    ];
+    for (const [title, load, isBacklog] of loads) {
+      const results = await alternate(servers, load, rounds, (each) => each.fanIn(load, isBacklog));
+      printRow(`a fan-in of ${text(load.jobs)}, ${title}, ms`, medians(results, 'ms'), { ratioMax: 0.5 });
+    }
+  },
+
   /** Counts vary little, so one round is enough. */
   async traffic(servers) {
     const measure = (workers: number) =>

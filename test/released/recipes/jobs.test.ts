@@ -39,6 +39,31 @@ describe('a job queue', () => {
     expect(ran.filter(keyOf)).toEqual(numbers.filter(keyOf));
   });
 
+  it('after and expiresAt reject while a worker of the release serves a queue that they concern', async () => {
+    const { released, current } = versions;
+    await using server = await TestingServer.start();
+    await using client = await current.connect(server.connectString);
+    await using oldClient = await released.connect(server.connectString);
+    const [old, queue] = [open({ ...released, client: oldClient }), open({ ...current, client })];
+    await using other = new current.JobQueue(client, '/r/other');
+    old.work(({ data }) => data);
+    const input = await queue.add('input');
+    await input.result();
+    const refusal = { name: 'RecipeStateError', message: expect.stringContaining(`${PATH} has workers of an earlier`) };
+    await expect(queue.add('job', { after: [input] })).rejects.toMatchObject(refusal);
+    await expect(other.add('job', { after: [input] })).rejects.toMatchObject(refusal);
+    await expect(queue.add('job', { expiresAt: new Date(Date.now() + HOUR_MS) })).rejects.toMatchObject(refusal);
+    expect(await (await old.add('still served')).result()).toBe('still served');
+    await old.close();
+
+    const job = await other.add('job', { after: [input] });
+    other.work((each) => each.inputs());
+    expect(await job.result()).toEqual(['input']);
+    const late = open({ ...released, client: oldClient });
+    await expect(late.consume()[Symbol.asyncIterator]().next()).rejects.toThrow('has layout 3');
+    await Promise.all([late.close(), queue.close()]);
+  });
+
   it('the default limits in bytes neither remove nor count the finished jobs of the release', {
     timeout: 120_000,
   }, async () => {

@@ -1,15 +1,57 @@
 /** The rows of a job queue's limits, stored schedules, bulk calls and cancelling, and of following a job. */
+import { type HeldJob, JobQueue } from 'zookeeper-recipes-ts';
 import { watchJob$ } from 'zookeeper-recipes-ts/rx';
 import { addByOther, after, byOther, call, count, settleByOther, write } from './job-rows.fixture.ts';
-import { loop, subscription } from './kinds.fixture.ts';
-import { firstFrom, firstOf, PATH, type Row, rowsOf } from './row.fixture.ts';
+import { loop, query, subscription } from './kinds.fixture.ts';
+import { and, firstFrom, firstOf, PATH, type Row, rowsOf } from './row.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
 
 const YEARLY = { cron: '@yearly' };
+const [LATER, LATEST] = [new Date(Date.UTC(2100, 0)), new Date(Date.UTC(2101, 0))];
 const LIMITS = { concurrency: 2 };
 const schedules = (stage: Stage) => stage.childrenAt(`${PATH}/layout-2/schedules`).length;
 
+/** A queue that has handed out a job with one input. */
+const holdingDependent = {
+  make: async (stage: Stage) => {
+    await addByOther(stage);
+    await addByOther(stage, { id: 'dependent', after: ['id'] });
+    await settleByOther(stage, (job) => job.complete('sent'));
+    const queue = new JobQueue<string>(stage.client, PATH);
+    queue.on('error', () => undefined);
+    const { value } = await queue.consume()[Symbol.asyncIterator]().next();
+    return { queue, job: value as HeldJob<string> }; // The queue is open.
+  },
+  close: ({ queue }: { queue: JobQueue<string> }) => queue.close({ timeoutMs: 0 }),
+};
+
 export const JOB_FEATURE_ROWS: readonly Row[] = [
+  ...rowsOf<Awaited<ReturnType<typeof holdingDependent.make>>>(holdingDependent, {
+    'Job.inputs': {
+      mayTakeLong: true,
+      kind: query,
+      call: ({ job }, options) => job.inputs(options),
+      gives: ['sent'],
+    },
+  }),
+  ...rowsOf(
+    after((stage) => addByOther(stage)),
+    {
+      'JobQueue.add with after': {
+        kind: write,
+        call: (queue, options) => queue.add('job', and(options, { id: 'dependent', after: ['id'] })),
+        gives: { outcome: 'added' },
+        applied: count('layout-3/dependent'),
+      },
+      'JobQueue.add with runAt and expiresAt': {
+        kind: write,
+        call: (queue, options) => queue.add('job', and(options, { id: 'timed', runAt: LATER, expiresAt: LATEST })),
+        gives: { outcome: 'added' },
+        applied: count('layout-3/expiring'),
+        isThin: true,
+      },
+    },
+  ),
   ...rowsOf(
     after((stage) => addByOther(stage)),
     {

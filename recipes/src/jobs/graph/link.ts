@@ -5,10 +5,9 @@
  * - Each transaction writes the gate. So two clients don't both link an input, and none links a list that has changed.
  * - An input that has no edge afterwards has failed, and has a child in the gate.
  */
-import { type CuratorFramework, hasCode, type TransactionOp, type ZnodeData } from 'zookeeper-client-ts';
-import { atExactVersion, counterAfter, getOrCreate, tryTransaction } from 'zookeeper-client-ts/internal';
+import type { TransactionOp, ZnodeData } from 'zookeeper-client-ts';
+import { atExactVersion, counterAfter, getOrCreate } from 'zookeeper-client-ts/internal';
 import { toBatches } from '../../requests/batches.ts';
-import { Reader } from '../../requests/reader.ts';
 import {
   describeFailure,
   encodeOutcome,
@@ -22,6 +21,7 @@ import { createOp, deleteOp, JobLayout, unchangedOp, writeOp } from '../store/la
 import { decodeRecord, encodeRecord, type JobRecord, keyOfRecord } from '../store/record.ts';
 import { DATA_BYTES_MAX } from '../transaction/change.ts';
 import { RECORD_BYTES } from './after.ts';
+import type { GraphRequests } from './requests.ts';
 
 /** A dependent job, as it was when its inputs were linked. */
 export interface Linked {
@@ -37,12 +37,12 @@ const REPEATS_MAX = 12;
 
 /** Undefined if the job needs this gate no more. */
 export async function link(
-  client: CuratorFramework,
+  requests: GraphRequests,
   queue: string,
   id: string,
   gate: string,
 ): Promise<Linked | undefined> {
-  const reader = new Reader(client);
+  const { reader } = requests;
   const paths = new GraphPaths(queue);
   for (;;) {
     // The gate comes first. Whoever changes the rest afterwards makes its version outdated.
@@ -56,7 +56,7 @@ export async function link(
     const record = found && decodeRecord(found.data);
     if (!znode || !layout || !list || record?.gate !== gate || record.end?.state === 'done') return undefined;
     if (!record.ticket.isDependent) return { layout, record, failure: undefined };
-    const linking = new Linking(client, paths, gate, znode, paths.decodeList(list.data));
+    const linking = new Linking(requests, paths, gate, znode, paths.decodeList(list.data));
     if (await linking.run(isLinking)) return { layout, record, failure: linking.failure };
   }
 }
@@ -71,8 +71,7 @@ interface Step {
 
 class Linking {
   failure: string | undefined;
-  readonly #client: CuratorFramework;
-  readonly #reader: Reader;
+  readonly #requests: GraphRequests;
   readonly #paths: GraphPaths;
   readonly #gate: string;
   readonly #owner: Buffer;
@@ -83,9 +82,8 @@ class Linking {
   readonly #sources = new Map<string, Promise<TransactionOp | undefined>>();
   #version: number;
 
-  constructor(client: CuratorFramework, paths: GraphPaths, gate: string, { data, stat }: ZnodeData, inputs: Input[]) {
-    this.#client = client;
-    this.#reader = new Reader(client);
+  constructor(requests: GraphRequests, paths: GraphPaths, gate: string, { data, stat }: ZnodeData, inputs: Input[]) {
+    this.#requests = requests;
     this.#paths = paths;
     this.#gate = gate;
     this.#owner = data;
@@ -139,7 +137,7 @@ class Linking {
 
   /** Resolves to a function that plans the step. Its argument has the outcomes that earlier steps of the group make. */
   async #read(input: Input, index: number): Promise<(made: Set<string>) => Step> {
-    const reader = this.#reader;
+    const { reader } = this.#requests;
     const theirs = new GraphPaths(input.queue);
     const outcomePath = theirs.outcomeOf(input.outcome);
     const edge = theirs.edgeOf(input.outcome, { queue: this.#paths.queue, gate: this.#gate, index });
@@ -187,18 +185,18 @@ class Linking {
     getOrCreate(this.#sources, queue, async () => {
       const paths = this.#paths;
       const entry = `${paths.sources}/${paths.nameOf(queue)}`;
-      const reader = this.#reader;
+      const { reader } = this.#requests;
       const [head, isListed] = await Promise.all([reader.data(queue), queue === paths.queue || reader.has(entry)]);
       if (JobLayout.of(queue, head)?.version !== 3) return undefined;
       // A rival has made it, or else the gate is gone too.
-      if (!isListed) await tryTransaction(this.#client, [createOp(entry)]);
+      if (!isListed) await this.#requests.send([createOp(entry)]);
       return { kind: 'check', path: queue, version: head?.stat.version } as const;
     });
 
   #toBatches(steps: readonly Step[], checks: readonly TransactionOp[]): Iterable<Step[]> {
-    return toBatches(this.#client, steps, {
+    return toBatches(this.#requests.client, steps, {
       opsOf: ({ ops }) => ops,
-      besides: [writeOp(this.#gatePath, this.#owner), ...checks],
+      besides: [...this.#requests.besides, writeOp(this.#gatePath, this.#owner), ...checks],
       weightOf: ({ ops: [first] }) => (first !== undefined && 'data' in first && first.data?.length) || 0,
       weightMax: DATA_BYTES_MAX,
     });
@@ -212,17 +210,12 @@ class Linking {
     return (await this.#send([list])) === undefined;
   }
 
-  /** Resolves to the refusal, if another client may be its cause. */
-  async #send(ops: readonly TransactionOp[]) {
-    const outcome = await tryTransaction(this.#client, [
+  async #send(ops: readonly TransactionOp[]): ReturnType<GraphRequests['send']> {
+    const refusal = await this.#requests.send([
       atExactVersion(writeOp(this.#gatePath, this.#owner, this.#version)),
       ...ops,
     ]);
-    if (outcome.kind === 'refused') {
-      if (!hasCode(outcome.error, 'NO_NODE', 'NODE_EXISTS', 'BAD_VERSION')) throw outcome.error;
-      return outcome;
-    }
-    this.#version = counterAfter(this.#version);
-    return undefined;
+    if (refusal === undefined) this.#version = counterAfter(this.#version);
+    return refusal;
   }
 }

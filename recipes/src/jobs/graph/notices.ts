@@ -11,7 +11,6 @@
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { getOrCreate, isOutage, isSessionOver } from 'zookeeper-client-ts/internal';
 import { toGroups } from '../../requests/batches.ts';
-import { Reader } from '../../requests/reader.ts';
 import { LocalSemaphore } from '../../waiting/local-semaphore.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { decodeOwner, type Edge, GraphPaths, type Notice, type PostedNotice } from '../store/graph.ts';
@@ -19,9 +18,10 @@ import type { JobStore } from '../store/job-store.ts';
 import { JobLayout } from '../store/layout.ts';
 import { decodeRecord } from '../store/record.ts';
 import { decodeSettings, hasTenants, NO_LIMITS } from '../store/settings.ts';
-import { Commits, unmarked } from '../transaction/commits.ts';
+import { Commits, stampOf, unmarked } from '../transaction/commits.ts';
 import { type Advance, type Dependent, detach, failAtEdge, failUnlinked, makeDue } from './advance.ts';
 import { link } from './link.ts';
+import { type GraphRequests, sharedRequests } from './requests.ts';
 import { deleteAll, dropOutcomes, unlink } from './unlink.ts';
 
 type Store = Pick<JobStore<unknown>, 'path' | 'report' | 'onOutcome'>;
@@ -30,14 +30,13 @@ interface End extends PostedNotice {
   readonly notice: Extract<Notice, { outcome: string }>;
 }
 
-const JOBS_AT_ONCE = 64;
+const JOBS_AT_ONCE = 128;
 const ENDS_MAX = 1_024;
 const EDGES_MAX = 1_024;
 
 export class Notices {
-  readonly #client: CuratorFramework;
   readonly #store: Store;
-  readonly #reader: Reader;
+  readonly #requests: GraphRequests;
   readonly #commits: Commits;
   readonly #jobs = new LocalSemaphore(JOBS_AT_ONCE);
   /** By the path of the notice. They never reject. */
@@ -47,10 +46,9 @@ export class Notices {
   #delivering: Promise<void> = Promise.resolve();
 
   constructor(client: CuratorFramework, store: Store, time?: ServerTime) {
-    this.#client = client;
     this.#store = store;
-    this.#reader = new Reader(client);
     this.#commits = new Commits(client, unmarked(client, store.path), { time, onNotices: this.follow });
+    this.#requests = sharedRequests(client, this.#commits, [stampOf(store.path)]);
   }
 
   /** Resolves when they were followed, or left to the workers. It does not wait for the notices that this posts. Never rejects. */
@@ -78,7 +76,7 @@ export class Notices {
     await this.#jobs.acquire();
     try {
       await this.#attend(queue, notice.id, notice.gate);
-      await deleteAll(this.#client, [path]);
+      await deleteAll(this.#requests, [path]);
     } catch (error) {
       this.#report(error);
     } finally {
@@ -87,12 +85,12 @@ export class Notices {
   }
 
   async #attend(queue: string, id: string, named: string | undefined): Promise<void> {
-    const reader = this.#reader;
+    const { reader } = this.#requests;
     const znode = named === undefined ? await reader.data(JobLayout.recordIn(queue, id)) : undefined;
     const gate = named ?? (znode && decodeRecord(znode.data)?.gate);
     if (gate === undefined) return;
-    const linked = await link(this.#client, queue, id, gate);
-    if (linked === undefined) return await unlink(this.#client, queue, gate);
+    const linked = await link(this.#requests, queue, id, gate);
+    if (linked === undefined) return await unlink(this.#requests, queue, gate);
     const { layout, record, failure } = linked;
     const { serial, kib, key, isDependent } = record.ticket;
     if (!isDependent) return;
@@ -133,7 +131,7 @@ export class Notices {
   async #deliver(ends: readonly End[]): Promise<void> {
     const listing = ends.map(async ({ queue, notice: { outcome, failure } }) => {
       const paths = new GraphPaths(queue);
-      const edges = (await this.#reader.children(paths.outcomeOf(outcome))).flatMap((name) => {
+      const edges = (await this.#requests.reader.children(paths.outcomeOf(outcome))).flatMap((name) => {
         const edge = paths.readEdge(name);
         return edge === undefined ? [] : { ...edge, path: `${paths.outcomeOf(outcome)}/${name}`, failure };
       });
@@ -147,7 +145,7 @@ export class Notices {
       const layouts = new Map<string, Promise<JobLayout | undefined>>();
       const done = edges.filter(({ failure }) => failure === undefined);
       await deleteAll(
-        this.#client,
+        this.#requests,
         done.map(({ queue, gate, index }) => `${new GraphPaths(queue).gateOf(gate)}/${index}`),
       );
       const opening = [...new Map(done.map((edge) => [edge.gate, edge])).values()].map(async (edge) => {
@@ -159,17 +157,17 @@ export class Notices {
         const dependent = await this.#readGate(edge, layouts);
         await (dependent
           ? this.#advance(dependent, failAtEdge(dependent, path, failure))
-          : deleteAll(this.#client, [path]));
+          : deleteAll(this.#requests, [path]));
       });
       for (const each of await Promise.allSettled([...opening, ...failing]))
         if (each.status === 'rejected') throw each.reason;
     }
     await dropOutcomes(
-      this.#client,
+      this.#requests,
       outcomes.filter(({ isNeeded }) => !isNeeded),
     );
     await deleteAll(
-      this.#client,
+      this.#requests,
       ends.map(({ path }) => path),
     );
   }
@@ -180,8 +178,8 @@ export class Notices {
     layouts: Map<string, Promise<JobLayout | undefined>>,
   ): Promise<(Dependent & { readonly isOpen: boolean }) | undefined> {
     const [znode, layout] = await Promise.all([
-      this.#reader.data(new GraphPaths(queue).gateOf(gate)),
-      getOrCreate(layouts, queue, () => JobLayout.read(this.#reader, queue)),
+      this.#requests.reader.data(new GraphPaths(queue).gateOf(gate)),
+      getOrCreate(layouts, queue, () => JobLayout.read(this.#requests.reader, queue)),
     ]);
     return znode && layout && { ...decodeOwner(znode.data), layout, gate, isOpen: znode.stat.numChildren === 0 };
   }

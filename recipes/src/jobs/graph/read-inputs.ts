@@ -21,7 +21,8 @@ const RESULT_BYTES = 700;
 export async function readResults(reader: Reader, queue: string, gate: string): Promise<unknown[]> {
   const paths = new GraphPaths(queue);
   const list = await reader.data(paths.listOf(gate));
-  if (list === undefined) throw new UnrecoverableError(`the job of ${queue} was replaced, and its inputs are gone`);
+  if (list === undefined)
+    throw new UnrecoverableError(`the job of ${queue} is done, or was replaced or removed, so its inputs are gone`);
   const read = async (input: Input): Promise<unknown> => {
     const theirs = new GraphPaths(input.queue);
     let znode = await reader.data(theirs.outcomeOf(input.outcome), RESULT_BYTES);

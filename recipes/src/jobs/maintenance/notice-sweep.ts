@@ -8,6 +8,7 @@ import { Reader } from '../../requests/reader.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
 import type { Notices } from '../graph/notices.ts';
+import { plainRequests } from '../graph/requests.ts';
 import { deleteAll } from '../graph/unlink.ts';
 import { GraphPaths, type PostedNotice } from '../store/graph.ts';
 import { JobLayout } from '../store/layout.ts';
@@ -81,7 +82,7 @@ export class NoticeSweep {
     } catch (error) {
       if (queue === layout.path || !hasCode(error, 'NO_NODE', 'NO_AUTH')) throw error;
       const isGone = hasCode(error, 'NO_NODE') && (await JobLayout.read(this.#reader, queue))?.version !== 3;
-      if (isGone) await deleteAll(client, [`${layout.graph.sources}/${layout.graph.nameOf(queue)}`]);
+      if (isGone) await deleteAll(plainRequests(client), [`${layout.graph.sources}/${layout.graph.nameOf(queue)}`]);
       return new Set();
     }
   }
