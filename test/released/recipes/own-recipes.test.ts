@@ -2,6 +2,7 @@
  * Schedules, models, migrations and `lockManager` of both versions work on the same znodes. Both directions count, because an
  * upgrade may be rolled back.
  */
+import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TestingServer } from 'curator-ts/testing';
 import { describe, expect, it } from 'vitest';
@@ -181,6 +182,22 @@ describe('lockManager', () => {
       await Promise.all([addTen(one, ['a', NAME]), addTen(other, [NAME, 'a'])]);
       expect(count).toBe(20);
     });
+  });
+
+  it("today's query names a holder and a waiter of the release", async () => {
+    await using server = await TestingServer.start();
+    await using old = await versions.released.connect(server.connectString);
+    await using client = await versions.current.connect(server.connectString);
+    const locks = versions.released.lockManager(old, '/r');
+    const info = { name: NAME, data: `${hostname()}:${process.pid}`, joinedAt: expect.any(Date) };
+    const { next } = await locks.request(NAME, async () => {
+      const next = locks.request(NAME, () => undefined);
+      await expect
+        .poll(() => versions.current.lockManager(client, '/r').query())
+        .toMatchObject({ held: [info], pending: [info] });
+      return { next };
+    });
+    await next;
   });
 
   it('both versions exclude each other on new names, and no request fails', async () => {

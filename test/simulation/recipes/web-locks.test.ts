@@ -1,7 +1,7 @@
 /** `lockManager` against the W3C text, on a server in simulated time. */
 import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { toHex } from 'zookeeper-client-ts/internal';
+import { internalsOf, toHex } from 'zookeeper-client-ts/internal';
 import { InterProcessMutex, InterProcessReadWriteLock, lockManager } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 
@@ -145,6 +145,32 @@ describe('query', () => {
     expect(held.map(toText)).toEqual(['a shared', 'a shared', 'b exclusive']);
     expect(pending.map(toText)).toEqual(['a exclusive', 'a shared', 'b exclusive']);
     expect(held[0]?.clientId).toBe(toHex(run.other.sessionId));
+  });
+
+  it('says when each has asked, also of a holder that has waited first', async () => {
+    const { run, locks, hold } = await start();
+    const askedAt = [run.client.clock.wallTime()];
+    const release = await hold('a');
+    await run.runFor(1_000);
+    askedAt.push(run.client.clock.wallTime());
+    await hold('a');
+    const before = await run.perform(() => locks.query());
+    const lags = [...before.held, ...before.pending].map(({ joinedAt }, place) => +joinedAt - askedAt[place]);
+    expect(lags.map((ms) => Math.abs(ms) < 100)).toEqual([true, true]);
+    await run.runFor(1_000);
+    await release();
+    expect(await run.perform(() => locks.query())).toEqual({ held: before.pending, pending: [] });
+  });
+
+  it('names each by the data of its znode, also a holder whose new folder came with it', async () => {
+    const { run, locks, hold } = await start();
+    await hold('a');
+    await run.performElsewhere(() => {
+      new InterProcessMutex(run.other, '/locks/a', { data: 'web-1:7' }).acquire().catch(() => undefined);
+    });
+    await run.runFor(100);
+    const data = Buffer.from(internalsOf(run.other).lockData).toString();
+    expect(await run.perform(() => locks.query())).toMatchObject({ held: [{ data }], pending: [{ data: 'web-1:7' }] });
   });
 
   it('returns every name as it was given, and no two names share a lock', async () => {
