@@ -48,7 +48,10 @@ export interface WatchedZnode {
    */
   values$<T>(read: (node: Znode) => T, options: { readonly default: T }): Observable<T>;
   values$<T>(read: (node: Znode) => T, options?: { readonly default?: T | undefined }): Observable<T | undefined>;
-  /** Changes whose member `exists` says whether the znode is there. Reads no data. */
+  /**
+   * Changes whose member `exists` says whether the znode is there. Reads no data. Each is an object, so `filter(Boolean)`
+   * passes them all. To wait for a znode, call the client's `waitUntilExists` or `waitUntilGone`.
+   */
   readonly exists$: Observable<ExistenceChange>;
   /** The names of its children. */
   readonly children$: Observable<ChildrenChange>;

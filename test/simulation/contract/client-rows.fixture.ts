@@ -193,6 +193,20 @@ const operations = rowsOf<CuratorFramework>(framework, {
     call: (client, options) => client.blockUntilConnected(options),
     gives: true,
   },
+  'CuratorFramework.waitUntilExists': {
+    kind: { ...request, clientLimit: ['result'] },
+    call: (client, options) => client.waitUntilExists('/awaited', options),
+    gives: { dataLength: 5 },
+    waitsFor:
+      async ({ other }) =>
+      () =>
+        other.create('/awaited', { data: 'there' }),
+  },
+  'CuratorFramework.waitUntilGone': {
+    kind: { ...request, clientLimit: ['result'] },
+    call: (client, options) => client.waitUntilGone('/awaited', options),
+    waitsFor: ({ other }) => other.create('/awaited').then(() => () => other.delete('/awaited')),
+  },
   'CuratorFramework.waitForState': {
     kind: { ...request, clientLimit: ['result'] },
     call: (client, options) => client.waitForState('CONNECTED', options),
