@@ -28,9 +28,7 @@ import {
   shareClasses,
   startLimit,
   toHex,
-  withHabits,
 } from 'zookeeper-client-ts/internal';
-import { ACQUIRE_HABITS } from '../habits/redlock.ts';
 import { keepSpare, silentSignalOf, takeSpare } from '../waiting/spare-signals.ts';
 import { countWaiting, RECIPE_CALL_BYTES } from '../waiting/waiting-bytes.ts';
 
@@ -45,11 +43,8 @@ export interface AcquireOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** `owner` is for locks that can be entered again. It is marked pure, so that an election's bundle lacks the habits. */
-const OPTIONS = /* @__PURE__ */ withHabits(
-  /* @__PURE__ */ optionNames<keyof AcquireOptions | 'owner'>({ signal: true, timeoutMs: true, owner: true }),
-  ACQUIRE_HABITS,
-);
+/** It is marked pure, so that a bundle without barriers and queues lacks it. */
+const OPTIONS = /* @__PURE__ */ optionNames<keyof AcquireOptions>({ signal: true, timeoutMs: true });
 
 /**
  * Rejects misspelled options and non-objects, which would silently mean no time limit.

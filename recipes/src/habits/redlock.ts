@@ -1,7 +1,8 @@
 /** What a user of redlock 4 or 5 writes out of habit, and what to write here. */
 import { habits } from 'zookeeper-client-ts/internal';
 
-const NO_DURATION = 'a lock has no duration: it is held until it is released or its session ends';
+const NO_DURATION =
+  'a lock has no duration: it is held until it is released or its session ends. A call with maxHoldMs gets its signal after that time';
 
 const settings = (tryOnce: string) => ({
   retryCount: `a request waits in line: timeoutMs limits the wait, and ${tryOnce} does not wait`,

@@ -22,14 +22,15 @@ import {
   startOwnTimer,
   withHabits,
 } from 'zookeeper-client-ts/internal';
-import { checkAcquireOptions } from '../call/acquire-timeout.ts';
 import { LimitedCalls } from '../call/limited-call.ts';
 import type { Returned } from '../call/run-work.ts';
 import { LOCK_HABITS } from '../habits/redlock.ts';
+import { limitHold } from '../ownership/hold-limit.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { runHolding } from '../ownership/reentrancy.ts';
 import { grantedInTime, type Held, type InterProcessLock, runAndRelease, tryForLock, waitForLock } from './lock.ts';
 import {
+  checkLockCall,
   FairLock,
   InterProcessMutex,
   type LockAcquireOptions,
@@ -108,14 +109,15 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
 
   /** Waits until all locks are granted. Rejects with the error of the lock that failed. */
   async acquire(options: LockAcquireOptions = {}): Promise<OwnershipGroup> {
-    checkAcquireOptions('acquire', options);
+    checkLockCall('acquire', options);
     return grantedInTime(await this.#wait(options.timeoutMs === 0 ? 'tryAcquire' : 'acquire', options), this.path);
   }
 
   /** Resolves to undefined, holding nothing, if any lock is not free. See {@link InterProcessLock.tryAcquire}. */
   async tryAcquire(options: LockAcquireOptions = {}): Promise<OwnershipGroup | undefined> {
-    checkAcquireOptions('tryAcquire', options);
-    return tryForLock(options, (limit) => this.#wait('tryAcquire', { ...limit, owner: options.owner }));
+    checkLockCall('tryAcquire', options);
+    const { owner, maxHoldMs } = options;
+    return tryForLock(options, (limit) => this.#wait('tryAcquire', { ...limit, owner, maxHoldMs }));
   }
 
   /** Acquires all, runs `work`, and releases. It treats `work` as a mutex's `using` does. */
@@ -137,12 +139,19 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
     const { clock } = this.#client;
     const undo = (held: OwnershipGroup | undefined) => void held?.release().catch(this.#report);
     // A program's own lock may never remove its listeners, so it must not get a signal that calls share.
-    const { signal = new AbortController().signal, timeoutMs, owner } = options;
+    const { signal = new AbortController().signal, timeoutMs, maxHoldMs, owner } = options;
+    if (maxHoldMs !== undefined && !this.#locks.some(isOurs))
+      throw new InvalidArgumentError('maxHoldMs', 'it needs a mutex, a read-write lock or a semaphore among the locks');
     return waitForLock({ client: this.#client, path: this.path, signal, timeoutMs, undo }, async (signal) => {
       for (const askedAt = clock.now(); ;) {
         const group = await this.#acquireAll({ method, signal, owner }, Math.max(PATIENCE_MS, clock.now() - askedAt));
         if (group === 'again') continue;
-        if (group === undefined || handlesOf(group).every((held) => held.isHeld())) return group;
+        if (group === undefined) return undefined;
+        const handles = handlesOf(group);
+        if (handles.every((held) => held.isHeld())) {
+          for (const held of handles) limitHold(this.#client, held, maxHoldMs);
+          return group;
+        }
         // One lock was lost while the call waited for a later one.
         await group.release().catch(this.#report);
       }
@@ -199,6 +208,8 @@ export class InterProcessMultiLock implements InterProcessLock<OwnershipGroup> {
   readonly #report = (error: unknown): void =>
     internalsOf(this.#client).reportError(error, { recipe: 'InterProcessMultiLock' });
 }
+
+const isOurs = (lock: InterProcessLock): boolean => lock instanceof FairLock || lock instanceof InterProcessSemaphoreV2;
 
 /** The single handles behind `held`. */
 function handlesOf(held: Held): Ownership[] {

@@ -26,20 +26,16 @@ import {
   startLimit,
   withHabits,
 } from 'zookeeper-client-ts/internal';
-import {
-  type AcquireOptions,
-  type AcquireTimeoutError,
-  checkAcquireOptions,
-  type FirstInLine,
-} from '../call/acquire-timeout.ts';
+import type { AcquireOptions, AcquireTimeoutError, FirstInLine } from '../call/acquire-timeout.ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import type { Returned } from '../call/run-work.ts';
-import { LOCK_HABITS } from '../habits/redlock.ts';
+import { ACQUIRE_HABITS, LOCK_HABITS } from '../habits/redlock.ts';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { Contender } from '../ownership/contender.ts';
 import { lineNameOf, readLine } from '../ownership/contender-names.ts';
+import { checkMaxHold, type HoldOptions, limitHold } from '../ownership/hold-limit.ts';
 import { Line } from '../ownership/line.ts';
 import { type NamingOptions, namingOf } from '../ownership/naming.ts';
 import type { OwnedZnode } from '../ownership/owned-znode.ts';
@@ -81,12 +77,23 @@ const OPTIONS = withHabits(optionNames<keyof LockOptions>({ data: true, reentran
 
 export const checkLockOptions = (call: string, options: LockOptions): void => checkOptions(call, options, OPTIONS);
 
-export interface LockAcquireOptions extends AcquireOptions {
+export interface LockAcquireOptions extends HoldOptions {
   /**
    * The caller's existing handle of this lock, or of a multi lock with it. The call re-enters, and the lock is held
    * until both handles are released.
    */
   readonly owner?: Ownership | OwnershipGroup | undefined;
+}
+
+const CALL_OPTIONS = withHabits(
+  optionNames<keyof LockAcquireOptions>({ signal: true, timeoutMs: true, maxHoldMs: true, owner: true }),
+  ACQUIRE_HABITS,
+);
+
+/** Checks the options of a call that takes one of Curator's locks. @throws InvalidArgumentError */
+export function checkLockCall(call: string, options: LockAcquireOptions): void {
+  checkOptions(`${call}(options)`, options, CALL_OPTIONS);
+  checkMaxHold(options);
 }
 
 /** A call's options, with the single handle that it re-enters by. */
@@ -157,21 +164,22 @@ export class FairLock extends Listenable<LockEvents> implements InterProcessLock
    *   a handle of this lock or as {@link LockOptions.reentrant} says, ClientClosedError, and server errors
    */
   async acquire(options: LockAcquireOptions = {}): Promise<Ownership> {
-    checkAcquireOptions('acquire', options);
+    checkLockCall('acquire', options);
     return grantedInTime(await this.#wait(options.timeoutMs === 0 ? 'tryAcquire' : 'acquire', options), this.path);
   }
 
   /** See {@link InterProcessLock.tryAcquire}. It leaves no znode unless it gets the lock. */
   async tryAcquire(options: LockAcquireOptions = {}): Promise<Ownership | undefined> {
-    checkAcquireOptions('tryAcquire', options);
-    return await tryForLock(options, (limit) => this.#wait('tryAcquire', { ...limit, owner: options.owner }));
+    checkLockCall('tryAcquire', options);
+    const { owner, maxHoldMs } = options;
+    return await tryForLock(options, (limit) => this.#wait('tryAcquire', { ...limit, owner, maxHoldMs }));
   }
 
   /**
    * Acquires, runs `work`, and releases; settles as `work` does. If the lock is lost, `held.signal` fires, and `work`
    * goes on until it returns. An Observable that it returns runs under the lock until that signal, and gives its last
    * value. To re-enter the lock inside `work`, pass `{ owner: held }`.
-   * @throws InvalidArgumentError if `work` returns a generator
+   * @throws InvalidArgumentError if `work` returns a generator; OwnershipLostError as `maxHoldMs` says
    */
   async using<T>(work: (held: Ownership) => Returned<T>, options: LockAcquireOptions = {}): Promise<T> {
     const held = await this.acquire(options);
@@ -228,11 +236,14 @@ export class FairLock extends Listenable<LockEvents> implements InterProcessLock
   /** @param method how a contender acquires, if the caller has to stand in line */
   #wait(
     method: 'acquire' | 'tryAcquire',
-    { owner, signal, timeoutMs }: LockAcquireOptions,
+    { owner, signal, timeoutMs, maxHoldMs }: LockAcquireOptions,
   ): Promise<Ownership | undefined> {
     const client = this.#client;
     const askedAt = client.clock.now();
-    const count = (held: Ownership) => countHandle(client, this.path, held);
+    const count = (held: Ownership): void => {
+      countHandle(client, this.path, held);
+      limitHold(client, held, maxHoldMs);
+    };
     const undo = (held: Ownership | undefined) => void held?.release().catch(this.#report);
     const findFirst = () => this.#findFirst();
     const holder = owner === undefined ? this.holderInScope() : undefined;
@@ -272,6 +283,7 @@ export class FairLock extends Listenable<LockEvents> implements InterProcessLock
     if (!inside.isValid(own)) throw own.signal.reason;
     const again = grant.znode.share();
     grant.log?.addHandle(again);
+    if (own.holdEnd !== undefined) limitHold(this.#client, again, own.holdEnd - this.#client.clock.now());
     return Promise.resolve(this.#note(again, new LockGrant(grant.znode, this, grant.log)));
   }
 

@@ -21,14 +21,15 @@ import {
   removable,
   shareClasses,
 } from 'zookeeper-client-ts/internal';
-import { type AcquireOptions, checkAcquireOptions, type FirstInLine } from '../call/acquire-timeout.ts';
+import type { FirstInLine } from '../call/acquire-timeout.ts';
 import { type CallLimit, LimitedCalls } from '../call/limited-call.ts';
 import { checkRecipe, checkWhole } from '../call/recipe-arguments.ts';
 import type { Returned } from '../call/run-work.ts';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import { PERMITS, readLine } from '../ownership/contender-names.ts';
+import { type HoldOptions, limitHold } from '../ownership/hold-limit.ts';
 import { Line } from '../ownership/line.ts';
-import type { Ownership } from '../ownership/ownership.ts';
+import { Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
 import { snapshot } from '../serializer/snapshot.ts';
 import type { GrantingRecipe } from '../telemetry/diagnostics.ts';
@@ -41,7 +42,7 @@ import {
   tryForLock,
   waitForLock,
 } from './lock.ts';
-import { type FairLock, type LockAcquireOptions, ownerAmong, scopesOf } from './mutex.ts';
+import { checkLockCall, type FairLock, type LockAcquireOptions, ownerAmong, scopesOf } from './mutex.ts';
 import { OwnershipGroup, releaseAll } from './ownership-group.ts';
 import {
   PERMIT,
@@ -127,7 +128,7 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
    * Waits for a lease.
    * @throws AcquireTimeoutError, ClientClosedError, and server errors
    */
-  async acquire(options: AcquireOptions = {}): Promise<Ownership> {
+  async acquire(options: HoldOptions = {}): Promise<Ownership> {
     const [permit] = await this.#acquire(1, options);
     return grantedInTime(permit, this.path);
   }
@@ -138,7 +139,7 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
    * @throws AcquireTimeoutError, ClientClosedError, server errors; InvalidArgumentError if `quantity` exceeds a fixed
    *   limit
    */
-  async acquireMany(quantity: number, options: AcquireOptions = {}): Promise<OwnershipGroup<Ownership>> {
+  async acquireMany(quantity: number, options: HoldOptions = {}): Promise<OwnershipGroup<Ownership>> {
     if (!(Number.isSafeInteger(quantity) && quantity > 0))
       throw new InvalidArgumentError('quantity', `must be a whole number from 1 on, not ${quantity}`);
     if (this.#isFixed && quantity > this.#limit.getCount())
@@ -150,15 +151,15 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
    * Resolves to undefined if no lease is free beside one for each waiter, and those that others are taking. Calls that come
    * together share the free leases. See {@link InterProcessLock.tryAcquire}.
    */
-  async tryAcquire(options: AcquireOptions = {}): Promise<Ownership | undefined> {
-    checkAcquireOptions('tryAcquire', options);
+  async tryAcquire(options: HoldOptions = {}): Promise<Ownership | undefined> {
+    checkLockCall('tryAcquire', options);
     return (
       await tryForLock(options, (limit) => this.#take({ quantity: 1, mayWait: false }, { ...options, ...limit }))
     )?.[0];
   }
 
   /** Acquires a lease, runs `work`, and releases the lease. It treats `work` as a mutex's `using` does. */
-  async using<T>(work: (lease: Ownership) => Returned<T>, options: AcquireOptions = {}): Promise<T> {
+  async using<T>(work: (lease: Ownership) => Returned<T>, options: HoldOptions = {}): Promise<T> {
     const permit = await this.acquire(options);
     return runAndRelease(permit, {
       work: () => work(permit),
@@ -177,15 +178,15 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
     return names.map((name) => joinPath(folder, name));
   }
 
-  async #acquire(quantity: number, options: AcquireOptions): Promise<readonly Ownership[]> {
-    checkAcquireOptions('acquire', options);
+  async #acquire(quantity: number, options: HoldOptions): Promise<readonly Ownership[]> {
+    checkLockCall('acquire', options);
     const permits = await this.#take({ quantity, mayWait: options.timeoutMs !== 0 }, options);
     return grantedInTime(permits, this.path);
   }
 
   #take(
     request: Omit<PermitRequest, 'signal' | 'owner'>,
-    { signal, timeoutMs, owner: given }: LockAcquireOptions,
+    { signal, timeoutMs, maxHoldMs, owner: given }: LockAcquireOptions,
   ): Promise<readonly Ownership[] | undefined> {
     const client = this.#client;
     const { path } = this;
@@ -194,7 +195,12 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
     const owner = given && this.exclusion && ownerAmong([given], this.exclusion);
     const askedAt = client.clock.now();
     const count = (permits: readonly Ownership[]): void => {
-      for (const permit of permits) countHandle(client, path, permit);
+      for (const permit of permits) {
+        countHandle(client, path, permit);
+        limitHold(client, permit, maxHoldMs);
+        // The holder of a semaphore mutex re-enters other locks by the handle behind its permit.
+        if (permit.origin instanceof Ownership) limitHold(client, permit.origin, maxHoldMs);
+      }
     };
     const undo = (permits: readonly Ownership[] = []) => void releaseAll(permits).catch(this.#report);
     const findFirst = () => this.#findFirst();

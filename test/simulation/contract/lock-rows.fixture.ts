@@ -1,5 +1,5 @@
 /** The rows of the recipes that grant an ownership: locks, elections and barriers. */
-import type { CuratorFramework } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import {
   attemptRevoke,
   controlSchedule,
@@ -16,6 +16,7 @@ import {
   lead,
   lockManager,
   type Ownership,
+  type OwnershipLostError,
   oncePerPeriod,
   readSchedule,
   type ScheduleStatus,
@@ -57,6 +58,9 @@ interface Lock {
   using<T>(work: (held: Held) => T, options?: Options): Promise<T>;
 }
 type MakeLock = (client: CuratorFramework) => Lock;
+
+const untilAborted = ({ signal }: Pick<Held, 'signal'>) =>
+  new Promise((resolve) => signal.addEventListener('abort', resolve));
 
 const heldBy =
   (rival: MakeLock) =>
@@ -150,6 +154,14 @@ const locks = [
         gives: isHeld,
         isThin: true,
       },
+      // The handle is released long before its limit, whose timer must go with it.
+      'FairLock.acquire with a limit on holding': {
+        kind: acquisition,
+        call: (client, options) => mutex(client).acquire(and(options, { maxHoldMs: 3_600_000 })),
+        gives: isHeld,
+        isThin: true,
+        waitsFor: heldBy(mutex),
+      },
       'InterProcessSemaphoreV2.acquireMany': {
         kind: acquisition,
         isThin: true,
@@ -196,6 +208,8 @@ const locks = [
   ),
 ];
 
+const HOLD_MS = 50;
+
 const webLocks = [
   ...rowsOf(
     { make: ({ client }) => lockManager(client, '/a/b') },
@@ -207,6 +221,23 @@ const webLocks = [
         gives: false,
         waitsFor: heldBy((client) => sides(client).readLock),
         createsPath: true,
+      },
+      'LockManager.request with a limit on holding': {
+        kind: { ...acquisition, bareNumber: 'TypeError' },
+        call: (locks, options, stage) =>
+          untilEntered(stage, (enter) =>
+            locks
+              .request('c', and(options, { maxHoldMs: HOLD_MS }), (lock) => {
+                enter(lock?.signal.aborted);
+                return lock && untilAborted(lock);
+              })
+              .catch((error) => {
+                if (!hasCode<OwnershipLostError>(error, 'OWNERSHIP_LOST')) throw error;
+              }),
+          ),
+        gives: false,
+        isThin: true,
+        waitsFor: heldBy((client) => sides(client).readLock),
       },
       'LockManager.request if available': {
         kind: { ...attempt, bareNumber: 'TypeError', abort: absent('the standard refuses a signal here') },
@@ -281,7 +312,6 @@ async function ledByOther({ other }: Stage): Promise<() => Promise<void>> {
 }
 
 const latch = closable(({ client }) => new LeaderLatch(client, PATH).start());
-const untilAborted = ({ signal }: Held) => new Promise((resolve) => signal.addEventListener('abort', resolve));
 const selectorOf = (client: CuratorFramework, id: string) =>
   new LeaderSelector(client, PATH, { takeLeadership: (_, held) => untilAborted(held) }, { id }).start();
 const leader = { id: 'other', isLeader: true };

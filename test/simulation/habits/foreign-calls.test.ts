@@ -120,6 +120,7 @@ it.each([
   [({ locks }) => locks.request(['a'], 5000), 'a lock has no duration'],
   [({ mutex }) => mutex.acquire(['a'], 5000), 'a lock has no duration'],
   [({ mutex }) => mutex.using(['a'], 5000, idle), 'using(work, { timeoutMs })'],
+  [({ locks }) => locks.request(['a'], { duration: 5000 }, idle), 'maxHoldMs'],
   [() => schedule('0 3 * * *', idle), 'write schedule(client, '],
   [({ client }) => schedule(client, '0 3 * * *', idle), 'write schedule(client, '],
   [({ client }) => schedule(client, '/b', '0 3 * * *', idle), 'write schedule(client, '],
