@@ -1,5 +1,6 @@
 /** The programs of `docs/guides/`, type-checked against the installed package, and run as their pages say. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, it } from 'vitest';
@@ -61,6 +62,9 @@ const PAGES: Record<string, string> = {
   batches: 'batches-and-outbox',
   outbox: 'batches-and-outbox',
   shared: 'embedded',
+  'hold-limit': 'locks',
+  holders: 'locks',
+  waiting: 'watching',
 };
 const pageOf = (program: string): string => PAGES[program] ?? program;
 
@@ -214,6 +218,33 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         const [finishedAt] = await Promise.all([finishing, holder.terminate()]);
         expect(performance.now() - finishedAt).toBeLessThan(2_000);
         expect(waiter.program.stdout).toBe('');
+      },
+    },
+  ],
+
+  'hold-limit': [
+    {
+      shows: 'stops its work at the limit, and reports that it is unfinished',
+      stderr: /^zookeeper:framework lost the lock \/locks\/export: maxHoldMs has passed\n$/,
+      async run({ finish }) {
+        expect(await finish()).toMatch(/^not exported: OwnershipLostError: .* maxHoldMs has passed\n$/);
+      },
+    },
+  ],
+
+  holders: [
+    {
+      shows: 'names the process that holds, and the one that waits',
+      async run({ finish, client, hasChildren }) {
+        const { writeLock } = new InterProcessReadWriteLock(client, '/locks/import');
+        const held = await writeLock.acquire();
+        const waiting = writeLock.using(() => undefined);
+        await hasChildren('/locks/import', 2);
+        const who = `${hostname()}:${process.pid}`;
+        expect((await finish()).replace(/\d{4}-\S+Z/g, 'TIME')).toBe(
+          `${who} holds import, asked at TIME\n${who} waits for import since TIME\n`,
+        );
+        await Promise.all([held.release(), waiting]);
       },
     },
   ],
@@ -397,6 +428,22 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
       async run({ start, throwOnce }) {
         await throwOnce();
         expect(await start().program.exited).toBe(1);
+      },
+    },
+  ],
+
+  waiting: [
+    {
+      shows: 'goes on when the znode is created, and ends when it is deleted',
+      async run({ start, zkcli }) {
+        const { program } = start();
+        await program.prints('waiting');
+        expect(program.stdout).toBe('waiting\n');
+        await zkcli(0);
+        await program.prints('ready');
+        expect(program.stdout).not.toContain('gone');
+        await zkcli(1);
+        expect([await program.exited, program.stdout]).toEqual([0, 'waiting\nready\ngone\n']);
       },
     },
   ],

@@ -1,4 +1,5 @@
 /** The four uses of the README on each version of Apache ZooKeeper that we name, with no options. */
+import { hostname } from 'node:os';
 import { expect, it, type TestContext } from 'vitest';
 import { connect } from 'zookeeper-client-ts';
 import { watch } from 'zookeeper-client-ts/rx';
@@ -79,6 +80,34 @@ it.for(['3.5', '3.6', '3.8', '3.9'] as const)(
     // Each client has asked each server at most once.
     for (const refused of relays?.refused ?? []) expect(refused.length).toBeLessThanOrEqual(2);
     expect(terms[1].token).toBeGreaterThan(terms[0].token);
+  },
+);
+
+it.for(['3.5', '3.6', '3.8', '3.9'] as const)(
+  'the waits for a znode, a limit on holding and query work on %s',
+  async (version, test) => {
+    const ensemble = await startEnsemble(version === '3.5' ? '3.6' : version, 1, test);
+    await using relays = version === '3.5' ? await startOldRelays(ensemble.connectString) : undefined;
+    const { connectString } = relays ?? ensemble;
+    await using first = await connect(connectString);
+    await using second = await connect(connectString);
+
+    const created = second.waitUntilExists('/a/b');
+    await expect(second.waitUntilExists('/a/b', { timeoutMs: 500 })).rejects.toThrow('within 500 ms');
+    await first.create('/a/b', { parents: true, data: 'x' });
+    expect(await created).toMatchObject({ dataLength: 1 });
+    const gone = second.waitUntilGone('/a/b');
+    await expect(second.waitUntilGone('/a/b', { timeoutMs: 500 })).rejects.toThrow('within 500 ms');
+    await first.delete('/a/b');
+    await gone;
+
+    const request = lockManager(first, '/locks').request('import', { maxHoldMs: 100 }, async ({ signal }) => {
+      await expect.poll(() => signal.aborted).toBe(true);
+      const { held } = await lockManager(second, '/locks').query();
+      expect(held).toMatchObject([{ data: `${hostname()}:${process.pid}`, joinedAt: expect.any(Date) }]);
+    });
+    await expect(request).rejects.toMatchObject({ reason: 'HELD_TOO_LONG' });
+    expect(await lockManager(second, '/locks').query()).toEqual({ held: [], pending: [] });
   },
 );
 

@@ -1,4 +1,5 @@
 /** Locks and semaphores with Java Curator on the same paths of a real Apache ZooKeeper: who holds excludes the other, both ways. */
+import { hostname } from 'node:os';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type CuratorFramework, connect, ExponentialBackoffRetry } from 'zookeeper-client-ts';
 import {
@@ -7,6 +8,7 @@ import {
   InterProcessReadWriteLock,
   InterProcessSemaphoreMutex,
   InterProcessSemaphoreV2,
+  lockManager,
 } from 'zookeeper-recipes-ts';
 import {
   type ApacheZooKeeper,
@@ -52,6 +54,30 @@ describe.skipIf(missing !== undefined)('with Java Curator on the same path', () 
   });
   afterEach(async () => {
     await Promise.all(peers.splice(0).map((peer) => peer[Symbol.asyncDispose]()));
+  });
+
+  it('lockManager: query names both, and Java gets the lock when work past its limit has ended', async () => {
+    const locks = lockManager(client, '/named');
+    const askedAt = Date.now();
+    const java = startPeer('rwlock', 'write', '/named/a', '-1');
+    await java.line('ACQUIRED');
+    let signalledAt = 0;
+    const request = locks.request('a', { maxHoldMs: 200 }, async ({ signal }) => {
+      await new Promise((resolve) => signal.addEventListener('abort', resolve));
+      signalledAt = Date.now();
+      expect((await locks.query()).held).toMatchObject([{ data: `${hostname()}:${process.pid}` }]);
+    });
+    const { held, pending } = await locks.query();
+    expect(held).toMatchObject([{ mode: 'exclusive', data: expect.stringMatching(/^[\d.]+$/) }]);
+    expect(pending).toMatchObject([{ data: `${hostname()}:${process.pid}` }]);
+    const times = [askedAt, ...[...held, ...pending].map(({ joinedAt }) => +joinedAt), Date.now()];
+    expect(times).toEqual(times.toSorted((a, b) => a - b));
+
+    const next = startPeer('rwlock', 'write', '/named/a', '0');
+    await untilChildren('/named/a', 3);
+    java.say();
+    await expect(request).rejects.toMatchObject({ reason: 'HELD_TOO_LONG' });
+    expect((await next.line('ACQUIRED')).at).toBeGreaterThanOrEqual(signalledAt);
   });
 
   it('InterProcessMutex: each waits for the other, in the order of the line', async () => {
