@@ -46,15 +46,13 @@ export {
 } from './connection/framework-connection.ts';
 export {
   BoundedExponentialBackoffRetry,
-  ExponentialBackoffRetry,
-  type RetryContext,
   RetryForever,
   RetryNTimes,
   RetryOneTime,
-  type RetryPolicy,
   RetryUntilElapsed,
   SessionFailedRetryPolicy,
 } from './connection/retry-policies.ts';
+export { ExponentialBackoffRetry, type RetryContext, type RetryPolicy } from './connection/retry-policy.ts';
 export { SessionFailedError, type SessionScope, type WithSessionOptions } from './connection/with-session.ts';
 export {
   AuthFailedError,

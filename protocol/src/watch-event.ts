@@ -33,7 +33,7 @@ export const KeeperState = {
 export type KeeperState = (typeof KeeperState)[keyof typeof KeeperState];
 export type KeeperStateName = keyof typeof KeeperState;
 
-const eventTypes = namesByNumber(EventType);
+const eventTypes = /* @__PURE__ */ namesByNumber(EventType);
 const keeperStates = namesByNumber(KeeperState);
 
 /** The name of an event type, or undefined for one that this version doesn't know. */

@@ -4,7 +4,8 @@ import { FakeServer } from '../operations/fake-server.fixture.ts';
 import type { ConnectionState } from '../session/connection-state.ts';
 import { FakeMachine } from '../session/fake-machine.fixture.ts';
 import { CircuitBreaker } from './circuit-breaker.ts';
-import { RetryForever, RetryNTimes, type RetryPolicy } from './retry-policies.ts';
+import { RetryForever, RetryNTimes } from './retry-policies.ts';
+import type { RetryPolicy } from './retry-policy.ts';
 
 function breaker(policy: RetryPolicy) {
   const machine = new FakeMachine();

@@ -10,7 +10,7 @@
 import { ConnectionLossError } from '../errors/errors.ts';
 import { type ConnectionState, isConnectedState } from '../session/connection-state.ts';
 import type { Clock, Timer } from '../session/ports.ts';
-import type { RetryPolicy } from './retry-policies.ts';
+import type { RetryPolicy } from './retry-policy.ts';
 
 export interface CircuitBreakerOptions {
   /** Sets the length and number of the pauses. After the last pause, every state is delivered again. */

@@ -33,7 +33,7 @@ import { checkMs, checkSignal } from '../zookeeper/arguments.ts';
 import type { Caller } from '../zookeeper/call.ts';
 import { publishRetry } from '../zookeeper/diagnostics.ts';
 import type { ZooKeeper } from '../zookeeper/zookeeper.ts';
-import type { RetryPolicy } from './retry-policies.ts';
+import type { RetryPolicy } from './retry-policy.ts';
 
 /** What the calls of one view of a client have in common. */
 export interface CallTerms {

@@ -2,13 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { ConnectionLossError, InvalidArgumentError } from '../errors/errors.ts';
 import {
   BoundedExponentialBackoffRetry,
-  ExponentialBackoffRetry,
   RetryForever,
   RetryNTimes,
   RetryOneTime,
-  type RetryPolicy,
   RetryUntilElapsed,
 } from './retry-policies.ts';
+import { ExponentialBackoffRetry, type RetryPolicy } from './retry-policy.ts';
 
 const error = new ConnectionLossError('lost');
 

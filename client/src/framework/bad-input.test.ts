@@ -6,12 +6,12 @@ import { describe, expect, it } from 'vitest';
 import { CreateMode, OPEN_ACL, Permission } from 'zookeeper-protocol-ts';
 import {
   BoundedExponentialBackoffRetry,
-  ExponentialBackoffRetry,
   RetryForever,
   RetryNTimes,
   RetryOneTime,
   RetryUntilElapsed,
 } from '../connection/retry-policies.ts';
+import { ExponentialBackoffRetry } from '../connection/retry-policy.ts';
 import { InvalidArgumentError, InvalidConnectStringError } from '../errors/errors.ts';
 import { EventSource } from '../events/event-source.ts';
 import { FakeServer } from '../operations/fake-server.fixture.ts';

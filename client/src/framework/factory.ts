@@ -1,7 +1,7 @@
 /** The names with which Curator's programs begin. */
 import { shareClasses } from 'zookeeper-protocol-ts/internal';
 import type { Lifecycle } from '../connection/framework-connection.ts';
-import type { RetryPolicy } from '../connection/retry-policies.ts';
+import type { RetryPolicy } from '../connection/retry-policy.ts';
 import { InvalidArgumentError } from '../errors/errors.ts';
 import { CuratorFramework } from './framework.ts';
 import type { CuratorFrameworkBuilder, FrameworkOptions } from './options.ts';

@@ -32,4 +32,4 @@ const caught = publisher<CaughtMessage>(CAUGHT_CHANNEL);
 export const publishCaught = (error: unknown, origin?: CaughtMessage['origin']): void =>
   caught(() => ({ error, origin }));
 
-export const publishWork = publisher<WorkMessage>(WORK_CHANNEL);
+export const publishWork = /* @__PURE__ */ publisher<WorkMessage>(WORK_CHANNEL);

@@ -125,8 +125,8 @@ function spanStarter<Message extends SpanMessage>(
 }
 
 export const publishOwnership = publisher<OwnershipMessage>('zookeeper:ownership');
-export const publishQueueDepth = publisher<QueueDepthMessage>('zookeeper:queue-depth');
-export const publishShards = publisher<ShardsMessage>('zookeeper:shards');
+export const publishQueueDepth = /* @__PURE__ */ publisher<QueueDepthMessage>('zookeeper:queue-depth');
+export const publishShards = /* @__PURE__ */ publisher<ShardsMessage>('zookeeper:shards');
 export const isQueueDepthWanted = (): boolean => diagnostics.hasSubscribers('zookeeper:queue-depth');
 export const startAcquire = spanStarter<AcquireMessage>('zookeeper:acquire');
-export const startQueueItem = spanStarter<QueueItemMessage>('zookeeper:queue-item');
+export const startQueueItem = /* @__PURE__ */ spanStarter<QueueItemMessage>('zookeeper:queue-item');

@@ -40,7 +40,7 @@ export const SLEEP: Next<never> = { kind: 'sleep' };
 /** For a step that must be repeated although no event is certain to arrive. */
 export const PAUSE = sleepFor(1_000);
 /** For an expensive step that the server has refused. */
-export const LONG_PAUSE = sleepFor(5_000);
+export const LONG_PAUSE = /* @__PURE__ */ sleepFor(5_000);
 
 export interface RunOptions {
   /** Ends the loop with its reason. A running step is awaited, so it should pass the signal to its requests. */
