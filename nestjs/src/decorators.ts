@@ -2,9 +2,9 @@
 import { Inject, Injectable, type Scope } from '@nestjs/common';
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { checkFlag, checkOptions, nameOfKind } from 'zookeeper-client-ts/internal';
-import type { Job, JobQueueEvents, LeaderSelectorOptions, Model, ScheduleOptions } from 'zookeeper-recipes-ts';
+import type { Job, JobQueueEvents, Model, ScheduleOptions } from 'zookeeper-recipes-ts';
 import { type Injected, isInjected, resolveArgument } from './injected.ts';
-import type { ProcessorOptions } from './options.ts';
+import type { LeaderOptions, ProcessorOptions } from './options.ts';
 import { checkName } from './paths.ts';
 import { addRole } from './roles.ts';
 import { CURATOR_LOCKS, getModelToken, getQueueToken } from './tokens.ts';
@@ -120,10 +120,7 @@ function checkCronOptions(call: string, options: CronOptions) {
  * @param name the election lies at `/leaders/<name>`. A name that begins with a slash is the whole path
  * @param options or `{ inject, useFactory }`, which computes them from other providers
  */
-export function Leader(
-  name: string,
-  options: LeaderSelectorOptions | Injected<LeaderSelectorOptions> = {},
-): MethodDecorator {
+export function Leader(name: string, options: LeaderOptions | Injected<LeaderOptions> = {}): MethodDecorator {
   checkName('@Leader(name)', name);
   return (target, method) =>
     addRole('@Leader', target, { kind: 'leader', method }, async (module) => ({

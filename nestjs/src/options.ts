@@ -1,7 +1,7 @@
 /** The options of the module, and the providers that make them. */
 import type { FactoryProvider, InjectionToken, ModuleMetadata, Provider, Type } from '@nestjs/common';
 import { type ConnectOptions, InvalidArgumentError } from 'zookeeper-client-ts';
-import type { JobQueue, JobQueueOptions } from 'zookeeper-recipes-ts';
+import type { JobQueue, JobQueueOptions, lead } from 'zookeeper-recipes-ts';
 
 /** The options of `connect`, and these. Nest's logger is the default. */
 export type CuratorModuleOptions = ConnectOptions & {
@@ -23,6 +23,12 @@ export interface RegisterQueueOptions<T = unknown> extends JobQueueOptions<T> {
   /** The queue lies at `/jobs/<name>`. A name that begins with a slash is the whole path. */
   readonly name: string;
 }
+
+/**
+ * The options of `lead`.
+ * @inline
+ */
+export type LeaderOptions = NonNullable<Parameters<typeof lead>[3]>;
 
 /** The options of `JobQueue.work`. */
 export interface ProcessorOptions extends Omit<NonNullable<Parameters<JobQueue['work']>[1]>, 'deadLetters'> {

@@ -5,15 +5,15 @@
  * and a test can spy on it.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
-import type { JobQueueEvents, LeaderSelectorOptions, ScheduleOptions } from 'zookeeper-recipes-ts';
+import type { JobQueueEvents, ScheduleOptions } from 'zookeeper-recipes-ts';
 import type { Module } from './container.ts';
-import type { ProcessorOptions } from './options.ts';
+import type { LeaderOptions, ProcessorOptions } from './options.ts';
 
 export type Role = { readonly method: PropertyKey } & (
   | { readonly kind: 'processor'; readonly name: string; readonly options: ProcessorOptions }
   | { readonly kind: 'listener'; readonly event: keyof JobQueueEvents<unknown> | 'active' }
   | { readonly kind: 'cron'; readonly name: string; readonly options: ScheduleOptions; readonly disabled: boolean }
-  | { readonly kind: 'leader'; readonly name: string; readonly options: LeaderSelectorOptions }
+  | { readonly kind: 'leader'; readonly name: string; readonly options: LeaderOptions }
 );
 
 /** A role whose arguments may come from the providers of an application. */

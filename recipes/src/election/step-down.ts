@@ -35,7 +35,8 @@ export class StepDown {
     this.#leadership = leadership;
     const { release } = leadership;
     this.#releaseNow = () => release.call(leadership);
-    Object.defineProperty(leadership, 'release', { value: this.#release, configurable: true, writable: true });
+    const value = (options?: CallLimit) => this.release('release', options);
+    Object.defineProperty(leadership, 'release', { value, configurable: true, writable: true });
   }
 
   /** Fires the signal, and notes that the znode is to go. */
@@ -47,6 +48,11 @@ export class StepDown {
   /** Whether the leader has given up its place. */
   get isAsked(): boolean {
     return this.#isAsked;
+  }
+
+  /** True until {@link endWork}. */
+  get isWorking(): boolean {
+    return this.#isWorking;
   }
 
   /** The work has returned, or a deadline has passed. From now on a release deletes the znode at once. */
@@ -62,19 +68,20 @@ export class StepDown {
   }
 
   /** Waits for what follows the work. Without `timeoutMs`, it waits for the work only as long as a drain does. */
-  wait(method: 'close' | 'release', options: CallLimit | undefined, done: Promise<void>): Promise<void> {
+  wait(method: 'close' | 'release' | 'stepDown', options: CallLimit | undefined, done: Promise<void>): Promise<void> {
     const { client, name } = this.#election;
     const isLimited = !this.#isWorking || toListenerLimit(options).timeoutMs !== undefined;
     const awaited = isLimited ? done : this.#unlessWorkLasts(method, done);
     return new LimitedCalls(client, name.path).close(options, awaited, method);
   }
 
-  readonly #release = (options?: CallLimit): Promise<void> => {
+  /** {@link ask}, and waits until the znode is gone. */
+  release(method: 'release' | 'stepDown', options: CallLimit | undefined): Promise<void> {
     this.ask();
-    if (!this.#isWorking) return this.wait('release', options, this.#releaseNow());
+    if (!this.#isWorking) return this.wait(method, options, this.#releaseNow());
     if (isCalledFrom(this.#election.recipe)) return Promise.resolve();
-    return this.wait('release', options, this.#workEnded.promise.then(this.#releaseNow));
-  };
+    return this.wait(method, options, this.#workEnded.promise.then(this.#releaseNow));
+  }
 
   /** The work may wait for the caller in a way that no async context shows, such as through an emitter. */
   async #unlessWorkLasts(method: string, done: Promise<void>): Promise<void> {

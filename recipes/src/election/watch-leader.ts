@@ -54,7 +54,10 @@ const watchParticipant = (client: WatchingClient, path: string): Observable<Part
   watch(client, path).data$.pipe(
     map(({ node }) => node),
     filter((node) => node !== undefined),
-    map((node) => ({ id: node.text(), isLeader: true })),
+    map((node) => node.text()),
+    // A better candidate writes the same id again. See `challenge.ts`.
+    distinctUntilChanged(),
+    map((id) => ({ id, isLeader: true })),
     endIfClosed(),
   );
 

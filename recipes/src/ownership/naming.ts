@@ -22,6 +22,8 @@ export interface NamingOptions extends PlainNameOption {
   readonly neverDowngrades?: boolean | undefined;
   /** Its name is marked, so that no revocation overwrites its id. It may wait for days, so it looks for rivals again before it leads. */
   readonly isElection?: boolean | undefined;
+  /** Changes the UUID of its name. See `election/priority.ts`. */
+  readonly toId?: ((uuid: string) => string) | undefined;
   /** Content of its znode; the client's default data if left out. */
   readonly data?: Uint8Array | string | undefined;
   /** Receives errors that do not stop the contender. */
@@ -71,7 +73,7 @@ export function namingOf(client: CuratorFramework, path: string, options: Naming
         protect: true,
         storingStat: true,
         signal,
-        [PROTECTED_ID]: newId(),
+        [PROTECTED_ID]: options.toId?.(newId()) ?? newId(),
       });
     return {
       lineName,

@@ -14,6 +14,7 @@ import {
   hasCode,
   nameOf,
   type SessionId,
+  type Stat,
   type WatchedEvent,
   type Zxid,
 } from 'zookeeper-client-ts';
@@ -27,7 +28,7 @@ export interface OwnedZnodeOptions {
   /** The token of the znode that this one replaces. Default: its own czxid. */
   readonly token?: Zxid | undefined;
   /** Receives the znode's data at each read. See {@link OwnedZnode.followData}. */
-  readonly onData?: ((data: Buffer) => void) | undefined;
+  readonly onData?: ((data: Buffer, stat: Stat) => void) | undefined;
   /** If there is one, the name has no UUID. It comes again when the parent is made anew. */
   readonly plainName?: string | undefined;
   /** Deletes the znode. Default: `deleteNowOrLater`. */
@@ -58,7 +59,7 @@ export class OwnedZnode {
   readonly token: Zxid;
   readonly #client: CuratorFramework;
   readonly #id: string;
-  readonly #onData: ((data: Buffer) => void) | undefined;
+  readonly #onData: OwnedZnodeOptions['onData'];
   readonly #remove: OwnedZnodeOptions['remove'];
   readonly #cover: Cover | undefined;
   /** Handles of the latest grant that have not been released. Those of the grants before have ended. */
@@ -231,9 +232,9 @@ export class OwnedZnode {
     // Record the watch before the request: its event may arrive before this function resumes.
     this.#watch = 'requested';
     try {
-      const { data } = await client.getData(this.path, { signal, watcher: this.#onEvent });
+      const { data, stat } = await client.getData(this.path, { signal, watcher: this.#onEvent });
       if (this.#watch === 'requested') this.#watch = 'set';
-      this.#onData?.(data);
+      this.#onData?.(data, stat);
       return true;
     } catch (error) {
       if (this.#watch === 'requested') this.#watch = 'none';

@@ -100,7 +100,7 @@ export interface Reader {
   /** Starts `npx tsx NAME.mts` with these arguments. */
   start(...words: string[]): Instance;
   /** Starts it without the variable `CONNECT`. */
-  startWithoutServer(): Instance;
+  startWithoutServer(...words: string[]): Instance;
   /** Runs it to its end, and resolves to its standard output. */
   finish(...words: string[]): Promise<string>;
   /** The next `console.log` of any of the programs throws `planned failure`. */
@@ -155,7 +155,7 @@ export async function play(
     server,
     client,
     start,
-    startWithoutServer: () => startWith(undefined, []),
+    startWithoutServer: (...words) => startWith(undefined, words),
     block,
     throwOnce: () => writeFile(THROW_FILE, ''),
     async finish(...words) {

@@ -56,6 +56,8 @@ const deployment = (works: string, feed?: (reader: Reader, round: number) => Pro
 
 /** A program is on the page of its name, unless it is listed here. */
 const PAGES: Record<string, string> = {
+  'step-down': 'leader',
+  preferred: 'leader',
   stream: 'job-streams',
   primes: 'long-jobs',
   batches: 'batches-and-outbox',
@@ -131,6 +133,31 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         expect(tokenOf(second.program)).toBeGreaterThan(tokenOf(first.program));
         expect(tokenOf(third.program)).toBeGreaterThan(tokenOf(second.program));
         await third.terminate();
+      },
+    },
+  ],
+
+  'step-down': [
+    {
+      shows: 'takes turns with a second process',
+      async run({ start }) {
+        const both = [start(), start()];
+        for (const { program } of both) await program.prints(/(no longer leading.*){3}/s);
+        for (const instance of both) await instance.terminate();
+      },
+    },
+  ],
+
+  preferred: [
+    {
+      shows: 'hands over to the higher priority in a folder, and to nobody in between',
+      async run({ startWithoutServer }) {
+        const first = startWithoutServer();
+        await first.program.prints('leading with priority 0');
+        const [between, preferred] = [startWithoutServer(), startWithoutServer('1')];
+        await preferred.program.prints('leading with priority 1');
+        expect(between.program.stdout).toBe('');
+        for (const instance of [between, first, preferred]) await instance.terminate();
       },
     },
   ],

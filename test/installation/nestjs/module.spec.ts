@@ -533,10 +533,10 @@ describe('@Cron', () => {
 });
 
 describe('@Leader', () => {
-  const leaderThat = (name: string, lead: (leadership: Ownership) => unknown) => {
+  const leaderThat = (name: string, lead: (leadership: Ownership) => unknown, priority?: number) => {
     @Injectable()
     class Relay {
-      @Leader('relay', { id: name })
+      @Leader('relay', { id: name, priority })
       run(leadership: Ownership) {
         events.push(`${name} leads`);
         leadership.signal.addEventListener('abort', () => events.push(`${name} ends`));
@@ -552,6 +552,12 @@ describe('@Leader', () => {
     // With a pause that doubles, these rounds would take minutes.
     await until(() => events.length >= 30);
     expect(trouble()).toEqual([]);
+  });
+
+  it('passes its priority on', async () => {
+    await leaderThat('a', () => undefined, 2);
+    await until(() => events.length > 0);
+    expect(await admin.getChildren('/leaders/relay')).toEqual([expect.stringMatching(/-e...-000000000002-lock-/)]);
   });
 
   it('leads on after its method has returned, until its application closes', async () => {

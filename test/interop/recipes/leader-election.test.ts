@@ -373,6 +373,47 @@ describe.skipIf(missing !== undefined)('leader election', () => {
       expect((await java.line('LEADER')).at).toBeGreaterThanOrEqual(closedAt);
       await java.line('BYE');
     });
+
+    it('lead: a priority leaves a LeaderSelector alone, and then passes a candidate without one', async () => {
+      const path = newPath();
+      const client = await newClient();
+      const starts: { id: string; at: number }[] = [];
+      const work = ({ id }: Ownership) => starts.push({ id, at: Date.now() });
+      const java = startPeer('selector', path, 'java', '20000', '1');
+      await java.line('LEADER');
+      await using _plain = lead(client, path, work, { id: 'plain' });
+      await untilChildren(client, path, 2);
+      await using preferred = lead(await newClient(), path, work, { id: 'preferred', priority: 1 });
+      const names = await untilChildren(client, path, 3);
+      const versions = async () => {
+        const znodes = await Promise.all(names.map((name) => client.getData(`${path}/${name}`)));
+        return Object.fromEntries(znodes.map(({ data, stat }) => [data.toString(), stat.version]));
+      };
+      await expect.poll(versions, { ...POLL, interval: 100 }).toEqual({ java: 0, plain: 1, preferred: 0 });
+      const yieldedAt = (await java.line('YIELD')).at;
+      await expect.poll(() => preferred.hasLeadership, POLL).toBe(true);
+      expect(starts.map(({ id }) => id)).toEqual(['preferred']);
+      expect(starts[0]?.at).toBeGreaterThanOrEqual(yieldedAt);
+    });
+
+    it('lead: a priority displaces a leader without one, and Java reads the plain ids', async () => {
+      const path = newPath();
+      const client = await newClient();
+      await using plain = lead(client, path, aborted, { id: 'plain' });
+      await expect.poll(() => plain.hasLeadership, POLL).toBe(true);
+      await using preferred = lead(await newClient(), path, aborted, { id: 'preferred', priority: 2 });
+      await untilChildren(client, path, 2);
+      const java = startPeer('selector', path, 'java', '300', '1');
+      await untilChildren(client, path, 3);
+      await expect.poll(() => preferred.hasLeadership, POLL).toBe(true);
+      await untilChildren(client, path, 3);
+      const participants = await startPeer('selector-participants', path).line('PARTICIPANTS');
+      expect(participants.details.split(',').toSorted()).toEqual(['*preferred', 'java', 'plain']);
+      await plain.close();
+      const steppedDownAt = Date.now();
+      await preferred.stepDown();
+      expect((await java.line('LEADER')).at).toBeGreaterThanOrEqual(steppedDownAt);
+    });
   });
 });
 

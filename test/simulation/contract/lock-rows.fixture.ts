@@ -367,6 +367,24 @@ const elections = [
   ),
   ...rowsOf(
     closable(async (stage) => {
+      const handle = lead(stage.client, PATH, untilAborted, { id: 'mine' });
+      await stage.sleep(50);
+      selectorOf(stage.other, leader.id);
+      await stage.sleep(50);
+      return handle;
+    }),
+    {
+      'LeaderHandle.stepDown': {
+        kind: { ...limitedBookkeeping, bareNumber: 'result' },
+        call: (handle, options) => handle.stepDown(options),
+        applied: (_stage, handle) => !handle.hasLeadership,
+        outlastsAbort: true,
+        isVolatile: true,
+      },
+    },
+  ),
+  ...rowsOf(
+    closable(async (stage) => {
       selectorOf(stage.other, leader.id);
       await stage.sleep(50);
       return lead(stage.client, PATH, untilAborted);
