@@ -375,7 +375,7 @@ const elections = [
     }),
     {
       'LeaderHandle.stepDown': {
-        kind: { ...limitedBookkeeping, bareNumber: 'result' },
+        kind: limitedBookkeeping,
         call: (handle, options) => handle.stepDown(options),
         applied: (_stage, handle) => !handle.hasLeadership,
         outlastsAbort: true,
