@@ -14,7 +14,14 @@ import type { ViewProps } from '../view/view.ts';
 
 /** The page opens with the first of these that has jobs. */
 const BY_INTEREST: readonly JobState[] = ['failed', 'running', 'waiting', 'delayed', 'done'];
-const TONES = { waiting: 'slate', delayed: 'violet', dependent: 'violet', running: 'blue', failed: 'error', done: 'good' };
+const TONES = {
+  waiting: 'slate',
+  delayed: 'violet',
+  dependent: 'violet',
+  running: 'blue',
+  failed: 'error',
+  done: 'good',
+};
 
 export const look: Look<JobQueueDetails> = {
   singular: 'job queue',

@@ -67,6 +67,8 @@ const PAGES: Record<string, string> = {
   'hold-limit': 'locks',
   holders: 'locks',
   waiting: 'watching',
+  book: 'dependent-jobs',
+  times: 'jobs',
 };
 const pageOf = (program: string): string => PAGES[program] ?? program;
 
@@ -77,6 +79,27 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
       shows: 'prints what the page says, also when it runs again',
       async run({ finish, block }) {
         expect([await finish(), await finish()]).toEqual([block('text'), block('text')]);
+      },
+    },
+  ],
+
+  book: [
+    {
+      shows: 'prints the pages in their order, also when it runs again',
+      async run({ finish }) {
+        const book = 'Numbers: <h1>One</h1> <h1>Two</h1> <h1>Three</h1>\n';
+        expect([await finish(), await finish()]).toEqual([book, book]);
+      },
+    },
+  ],
+
+  times: [
+    {
+      shows: 'sends the reminder, and says that the code has expired',
+      async run({ finish }) {
+        expect(await finish()).toMatch(
+          /^sent a reminder\nJobFailedError: .* JobExpiredError: .* had not started at .*\n$/,
+        );
       },
     },
   ],

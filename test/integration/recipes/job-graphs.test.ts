@@ -42,7 +42,7 @@ it.for(Object.entries(SHAPES))(
       await allDone.promise;
       await queue.close();
       const leftovers = await Promise.all(
-        ['gates', 'outcomes'].map((name) => client.getChildren(`/jobs/layout-3/${name}`)),
+        ['countdowns', 'outputs'].map((name) => client.getChildren(`/jobs/layout-3/${name}`)),
       );
       expect([inputs, leftovers]).toEqual([count, [[], []]]);
       return bytes;

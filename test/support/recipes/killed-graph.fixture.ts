@@ -48,7 +48,7 @@ export async function checkGraphUnderKills(server: KillableServer): Promise<void
     expect(jobs.map((job) => job?.result)).toEqual(expected);
     expect(jobs.filter((job) => job?.crashes).length, 'a kill has interrupted a job').toBeGreaterThan(0);
     const folders = PATHS.flatMap((path) =>
-      ['inputs', 'gates', 'outcomes', 'notices'].map((name) => `${path}/layout-3/${name}`),
+      ['inputs', 'countdowns', 'outputs', 'notices'].map((name) => `${path}/layout-3/${name}`),
     );
     const leftovers = async () => (await Promise.all(folders.map((path) => client.getChildren(path)))).flat();
     await expect.poll(leftovers, PATIENCE).toEqual([]);

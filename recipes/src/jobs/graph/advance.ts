@@ -1,20 +1,20 @@
-/** The changes that end a job's wait for its inputs. Each does nothing if the job no longer waits behind that gate. */
-import { type GateOwner, toInputFailure } from '../store/graph.ts';
+/** The changes that end a job's wait for its inputs. Each does nothing if the job no longer waits behind that countdown. */
+import { type CountdownOwner, toInputFailure } from '../store/graph.ts';
 import { deleteOp, type JobLayout } from '../store/layout.ts';
 import type { JobRecord } from '../store/record.ts';
 import { isDue, toTicket } from '../store/ticket.ts';
 import type { Change } from '../transaction/change.ts';
 import type { Draft, DraftJob } from '../transaction/draft.ts';
 
-export interface Dependent extends GateOwner {
+export interface Dependent extends CountdownOwner {
   readonly layout: JobLayout;
-  readonly gate: string;
+  readonly countdown: string;
 }
 
 /** Its result is the job, if it has failed. */
 export type Advance = Change<JobRecord | undefined>;
 
-/** For a job whose gate has no children. One that is behind its key gets another notice when the key is passed to it. */
+/** For a job whose countdown has no children. One that is behind its key gets another notice when the key is passed to it. */
 export const makeDue = (dependent: Dependent): Advance =>
   toChange(dependent, (draft, job, record) => {
     if (record === undefined || typeof job.place !== 'object' || job.place.state !== 'dependent') return;
@@ -32,13 +32,13 @@ export const detach = (dependent: Dependent): Advance =>
     if (record?.ticket.key !== undefined && job.claim === undefined) draft.detach(job, record);
   });
 
-/** For an input that could not be linked. @param serial that of the job at that time, since when it may have been retried */
-export const failUnlinked = (dependent: Dependent, serial: string, failure: string): Advance =>
+/** For an input that has got no edge. @param serial that of the job at that time, since when it may have been retried */
+export const failWithoutEdge = (dependent: Dependent, serial: string, failure: string): Advance =>
   toChange(dependent, (draft, job, record) => {
     if (record?.ticket.serial === serial && job.claim === undefined) draft.fail(job, record, toInputFailure(failure));
   });
 
-/** For an edge whose input has failed. The edge goes, so that a retry of the job links that input anew. */
+/** For an edge whose input has failed. The edge goes, so that a retry of the job looks that input up anew. */
 export function failAtEdge(dependent: Dependent, edge: string, failure: string): Advance {
   let hasEdge = false;
   const change = toChange(dependent, (draft, job, record) => {
@@ -56,7 +56,7 @@ export function failAtEdge(dependent: Dependent, edge: string, failure: string):
 
 /** @param apply gets the record only if the job waits */
 function toChange(
-  { layout, id, kib, gate }: Dependent,
+  { layout, id, kib, countdown }: Dependent,
   apply: (draft: Draft, job: DraftJob, record: JobRecord | undefined) => void,
 ): Advance {
   return {
@@ -67,7 +67,7 @@ function toChange(
     apply(draft) {
       const job = draft.job(layout, id);
       const { record } = job;
-      const waits = record?.gate === gate && record.ticket.isDependent && record.end === undefined;
+      const waits = record?.countdown === countdown && record.ticket.isDependent && record.end === undefined;
       apply(draft, job, waits ? record : undefined);
       return waits && job.record?.end !== undefined ? job.record : undefined;
     },

@@ -4,7 +4,7 @@ import { getOrCreate, nameOfKind } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { KeyPermits } from '../keys/key-permits.ts';
 import { JobNotFoundError } from '../store/errors.ts';
-import { INPUTS_MAX, type Input, outcomeNameOf } from '../store/graph.ts';
+import { INPUTS_MAX, type Input, outputNameOf } from '../store/graph.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout } from '../store/layout.ts';
 import { decodeRecord } from '../store/record.ts';
@@ -37,7 +37,7 @@ interface Named extends Sibling {
 
 /** What is read of an input. */
 interface Found {
-  readonly outcome: string;
+  readonly output: string;
   /** Its key, if it is unfinished and not in that key's FIFO. */
   readonly permit: string | undefined;
 }
@@ -120,7 +120,7 @@ export class After {
   /** @throws JobNotFoundError, RecipeStateError */
   check(draft: Draft): void {
     for (const [index, named] of this.#named.entries())
-      if (!named.isSibling && this.#outcomeOf(draft, index) === undefined)
+      if (!named.isSibling && this.#outputOf(draft, index) === undefined)
         throw new JobNotFoundError(named.store.path, named.id);
     if (this.#latecomer === undefined) return;
     const { id, store } = this.#latecomer;
@@ -133,15 +133,15 @@ export class After {
     return this.#named.map(({ store, id }, index) => ({
       queue: store.path,
       id,
-      outcome: this.#outcomeOf(draft, index) as string,
+      output: this.#outputOf(draft, index) as string,
     }));
   }
 
   /** An earlier change of the transaction may have added the job. */
-  #outcomeOf(draft: Draft, index: number): string | undefined {
+  #outputOf(draft: Draft, index: number): string | undefined {
     const named = this.#named[index] as Named;
     const record = draft.recordAt(this.#layoutOf(named).recordOf(named.id));
-    return record === undefined ? this.#found[index]?.outcome : outcomeNameOf(record);
+    return record === undefined ? this.#found[index]?.output : outputNameOf(record);
   }
 
   #layoutOf({ store }: Named): JobLayout {
@@ -163,7 +163,7 @@ export class After {
 async function read({ reader }: Draft, path: string): Promise<Found | undefined> {
   const znode = await reader.data(path, RECORD_BYTES);
   const record = znode && decodeRecord(znode.data);
-  return record && { outcome: outcomeNameOf(record), permit: record.permit };
+  return record && { output: outputNameOf(record), permit: record.permit };
 }
 
 function toNamed(own: Store, argument: string, job: NamedJob): Named {

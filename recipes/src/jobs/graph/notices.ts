@@ -6,7 +6,7 @@
  *
  * What must always hold:
  * - A notice is deleted last. Each step before may be repeated, also by two clients at once.
- * - Whoever deletes a gate's child reads the gate afterwards. So of two last inputs, at least one sees it empty.
+ * - Whoever deletes a countdown's child reads the countdown afterwards. So of two last inputs, at least one sees it empty.
  */
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { getOrCreate, isOutage, isSessionOver } from 'zookeeper-client-ts/internal';
@@ -19,15 +19,15 @@ import { JobLayout } from '../store/layout.ts';
 import { decodeRecord } from '../store/record.ts';
 import { decodeSettings, hasTenants, NO_LIMITS } from '../store/settings.ts';
 import { Commits, stampOf, unmarked } from '../transaction/commits.ts';
-import { type Advance, type Dependent, detach, failAtEdge, failUnlinked, makeDue } from './advance.ts';
-import { link } from './link.ts';
+import { addEdges } from './add-edges.ts';
+import { type Advance, type Dependent, detach, failAtEdge, failWithoutEdge, makeDue } from './advance.ts';
+import { deleteAll, dropCountdown, dropOutputs } from './clean-up.ts';
 import { type GraphRequests, sharedRequests } from './requests.ts';
-import { deleteAll, dropOutcomes, unlink } from './unlink.ts';
 
 type Store = Pick<JobStore<unknown>, 'path' | 'report' | 'onOutcome'>;
 
 interface End extends PostedNotice {
-  readonly notice: Extract<Notice, { outcome: string }>;
+  readonly notice: Extract<Notice, { output: string }>;
 }
 
 const JOBS_AT_ONCE = 128;
@@ -72,10 +72,10 @@ export class Notices {
   }
 
   async #follow({ queue, path, notice }: PostedNotice): Promise<void> {
-    if ('outcome' in notice) return await this.#enqueue({ queue, path, notice });
+    if ('output' in notice) return await this.#enqueue({ queue, path, notice });
     await this.#jobs.acquire();
     try {
-      await this.#attend(queue, notice.id, notice.gate);
+      await this.#attend(queue, notice.id, notice.countdown);
       await deleteAll(this.#requests, [path]);
     } catch (error) {
       this.#report(error);
@@ -87,17 +87,17 @@ export class Notices {
   async #attend(queue: string, id: string, named: string | undefined): Promise<void> {
     const { reader } = this.#requests;
     const znode = named === undefined ? await reader.data(JobLayout.recordIn(queue, id)) : undefined;
-    const gate = named ?? (znode && decodeRecord(znode.data)?.gate);
-    if (gate === undefined) return;
-    const linked = await link(this.#requests, queue, id, gate);
-    if (linked === undefined) return await unlink(this.#requests, queue, gate);
-    const { layout, record, failure } = linked;
+    const countdown = named ?? (znode && decodeRecord(znode.data)?.countdown);
+    if (countdown === undefined) return;
+    const seen = await addEdges(this.#requests, queue, id, countdown);
+    if (seen === undefined) return await dropCountdown(this.#requests, queue, countdown);
+    const { layout, record, failure } = seen;
     const { serial, kib, key, isDependent } = record.ticket;
     if (!isDependent) return;
-    const dependent = { layout, id, kib, gate };
-    if (failure !== undefined) return await this.#advance(dependent, failUnlinked(dependent, serial, failure));
+    const dependent = { layout, id, kib, countdown };
+    if (failure !== undefined) return await this.#advance(dependent, failWithoutEdge(dependent, serial, failure));
     const [owner, settings] = await Promise.all([
-      reader.data(layout.graph.gateOf(gate)),
+      reader.data(layout.graph.countdownOf(countdown)),
       key === undefined ? undefined : reader.data(layout.settings),
     ]);
     if (owner?.stat.numChildren === 0) await this.#advance(dependent, makeDue(dependent));
@@ -129,32 +129,32 @@ export class Notices {
   }
 
   async #deliver(ends: readonly End[]): Promise<void> {
-    const listing = ends.map(async ({ queue, notice: { outcome, failure } }) => {
+    const listing = ends.map(async ({ queue, notice: { output, failure } }) => {
       const paths = new GraphPaths(queue);
-      const edges = (await this.#requests.reader.children(paths.outcomeOf(outcome))).flatMap((name) => {
+      const edges = (await this.#requests.reader.children(paths.outputOf(output))).flatMap((name) => {
         const edge = paths.readEdge(name);
-        return edge === undefined ? [] : { ...edge, path: `${paths.outcomeOf(outcome)}/${name}`, failure };
+        return edge === undefined ? [] : { ...edge, path: `${paths.outputOf(output)}/${name}`, failure };
       });
-      return { queue, outcome, edges, isNeeded: failure === undefined && edges.length > 0 };
+      return { queue, output, edges, isNeeded: failure === undefined && edges.length > 0 };
     });
-    const outcomes = await Promise.all(listing);
+    const outputs = await Promise.all(listing);
     for (const edges of toGroups(
-      outcomes.flatMap(({ edges }) => edges),
+      outputs.flatMap(({ edges }) => edges),
       EDGES_MAX,
     )) {
       const layouts = new Map<string, Promise<JobLayout | undefined>>();
       const done = edges.filter(({ failure }) => failure === undefined);
       await deleteAll(
         this.#requests,
-        done.map(({ queue, gate, index }) => `${new GraphPaths(queue).gateOf(gate)}/${index}`),
+        done.map(({ queue, countdown, index }) => `${new GraphPaths(queue).countdownOf(countdown)}/${index}`),
       );
-      const opening = [...new Map(done.map((edge) => [edge.gate, edge])).values()].map(async (edge) => {
-        const dependent = await this.#readGate(edge, layouts);
+      const opening = [...new Map(done.map((edge) => [edge.countdown, edge])).values()].map(async (edge) => {
+        const dependent = await this.#readCountdown(edge, layouts);
         if (dependent?.isOpen) await this.#advance(dependent, makeDue(dependent));
       });
       const failing = edges.map(async ({ path, failure, ...edge }) => {
         if (failure === undefined) return;
-        const dependent = await this.#readGate(edge, layouts);
+        const dependent = await this.#readCountdown(edge, layouts);
         await (dependent
           ? this.#advance(dependent, failAtEdge(dependent, path, failure))
           : deleteAll(this.#requests, [path]));
@@ -162,9 +162,9 @@ export class Notices {
       for (const each of await Promise.allSettled([...opening, ...failing]))
         if (each.status === 'rejected') throw each.reason;
     }
-    await dropOutcomes(
+    await dropOutputs(
       this.#requests,
-      outcomes.filter(({ isNeeded }) => !isNeeded),
+      outputs.filter(({ isNeeded }) => !isNeeded),
     );
     await deleteAll(
       this.#requests,
@@ -172,16 +172,16 @@ export class Notices {
     );
   }
 
-  /** Undefined if the gate or its queue is gone. */
-  async #readGate(
-    { queue, gate }: Edge,
+  /** Undefined if the countdown or its queue is gone. */
+  async #readCountdown(
+    { queue, countdown }: Edge,
     layouts: Map<string, Promise<JobLayout | undefined>>,
   ): Promise<(Dependent & { readonly isOpen: boolean }) | undefined> {
     const [znode, layout] = await Promise.all([
-      this.#requests.reader.data(new GraphPaths(queue).gateOf(gate)),
+      this.#requests.reader.data(new GraphPaths(queue).countdownOf(countdown)),
       getOrCreate(layouts, queue, () => JobLayout.read(this.#requests.reader, queue)),
     ]);
-    return znode && layout && { ...decodeOwner(znode.data), layout, gate, isOpen: znode.stat.numChildren === 0 };
+    return znode && layout && { ...decodeOwner(znode.data), layout, countdown, isOpen: znode.stat.numChildren === 0 };
   }
 
   async #advance({ layout }: Dependent, change: Advance): Promise<void> {

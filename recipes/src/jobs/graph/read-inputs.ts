@@ -4,13 +4,13 @@ import type { Reader } from '../../requests/reader.ts';
 import { UnrecoverableError } from '../../work/failure-policy.ts';
 import { JobFailedError } from '../store/errors.ts';
 import {
-  decodeOutcome,
+  decodeOutput,
   describeFailure,
   GraphPaths,
+  INCOMPLETE,
   type Input,
   LARGE,
-  LINKING,
-  stateOfOutcome,
+  stateOfOutput,
 } from '../store/graph.ts';
 
 const GROUP_MAX = 2_048;
@@ -18,19 +18,19 @@ const GROUP_MAX = 2_048;
 const RESULT_BYTES = 700;
 
 /** In the order of `after`. @throws JobFailedError if one has no result; UnrecoverableError if its queue was destroyed */
-export async function readResults(reader: Reader, queue: string, gate: string): Promise<unknown[]> {
+export async function readResults(reader: Reader, queue: string, countdown: string): Promise<unknown[]> {
   const paths = new GraphPaths(queue);
-  const list = await reader.data(paths.listOf(gate));
+  const list = await reader.data(paths.listOf(countdown));
   if (list === undefined)
     throw new UnrecoverableError(`the job of ${queue} is done, or was replaced or removed, so its inputs are gone`);
   const read = async (input: Input): Promise<unknown> => {
     const theirs = new GraphPaths(input.queue);
-    let znode = await reader.data(theirs.outcomeOf(input.outcome), RESULT_BYTES);
+    let znode = await reader.data(theirs.outputOf(input.output), RESULT_BYTES);
     const isLarge = znode?.data.length === LARGE.length && znode.data.toString() === LARGE;
-    if (isLarge) znode = await reader.data(theirs.resultOf(input.outcome), Number.POSITIVE_INFINITY);
-    if (znode === undefined || stateOfOutcome(znode.data) !== 'done')
+    if (isLarge) znode = await reader.data(theirs.resultOf(input.output), Number.POSITIVE_INFINITY);
+    if (znode === undefined || stateOfOutput(znode.data) !== 'done')
       throw new UnrecoverableError(describeFailure(input, undefined));
-    const { error, result } = decodeOutcome(znode.data);
+    const { error, result } = decodeOutput(znode.data);
     if (error !== undefined) throw new JobFailedError(input.queue, input.id, error);
     return result === undefined ? undefined : JSON.parse(result);
   };
@@ -41,11 +41,18 @@ export async function readResults(reader: Reader, queue: string, gate: string): 
 }
 
 /** The inputs that are not done. */
-export async function readUnfinished(reader: Reader, queue: string, gate: string): Promise<Omit<Input, 'outcome'>[]> {
+export async function readUnfinished(
+  reader: Reader,
+  queue: string,
+  countdown: string,
+): Promise<Omit<Input, 'output'>[]> {
   const paths = new GraphPaths(queue);
-  const [list, names] = await Promise.all([reader.data(paths.listOf(gate)), reader.children(paths.gateOf(gate))]);
+  const [list, names] = await Promise.all([
+    reader.data(paths.listOf(countdown)),
+    reader.children(paths.countdownOf(countdown)),
+  ]);
   const children = new Set(names);
   return (list === undefined ? [] : paths.decodeList(list.data))
-    .filter((_, index) => children.has(LINKING) || children.has(`${index}`))
+    .filter((_, index) => children.has(INCOMPLETE) || children.has(`${index}`))
     .map(({ queue, id }) => ({ queue, id }));
 }

@@ -180,9 +180,9 @@ export class JobInspector<T, Result, Data> {
     claim?: Claim,
   ): Promise<JobInfo<T, Result, Data>> {
     const { serializer } = this.#store;
-    const { gate, ticket, end } = record;
-    if (claim === undefined && gate !== undefined && ticket.isDependent && end === undefined)
-      return { ...toInfo(serializer, record, state), waitsFor: await readUnfinished(reader, layout.path, gate) };
+    const { countdown, ticket, end } = record;
+    if (claim === undefined && countdown !== undefined && ticket.isDependent && end === undefined)
+      return { ...toInfo(serializer, record, state), waitsFor: await readUnfinished(reader, layout.path, countdown) };
     if (claim === undefined) return toInfo(serializer, record, state);
     const [holder, znode] = await Promise.all([
       reader.data(`${layout.workers}/${claim.worker}`),

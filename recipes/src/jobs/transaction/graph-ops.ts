@@ -5,7 +5,7 @@
 import type { TransactionOp } from 'zookeeper-client-ts';
 import type { TransactionOutcome } from 'zookeeper-client-ts/internal';
 import type { Reader } from '../../requests/reader.ts';
-import { describeFailure, encodeOutcome, FAILED, LARGE, type Notice, type PostedNotice } from '../store/graph.ts';
+import { describeFailure, encodeOutput, FAILED, LARGE, type Notice, type PostedNotice } from '../store/graph.ts';
 import { createOp, deleteOp, type JobLayout, writeOp } from '../store/layout.ts';
 import type { JobRecord } from '../store/record.ts';
 import type { Ticket } from '../store/ticket.ts';
@@ -38,16 +38,16 @@ export class GraphOps {
   /** The paths of znodes that somebody has deleted. */
   readonly #lost = new Set<string>();
 
-  /** For an unfinished job that was read. Without this, one whose outcome or expiry is missing could never end. */
+  /** For an unfinished job that was read. Without this, one whose output or expiry is missing could never end. */
   async load({ reader }: GraphScope, layout: JobLayout, { awaited, expiry }: JobRecord): Promise<void> {
-    const paths = [awaited && layout.graph.outcomeOf(awaited.outcome), expiry && layout.expiryOf(expiry)];
+    const paths = [awaited && layout.graph.outputOf(awaited.output), expiry && layout.expiryOf(expiry)];
     const check = async (path: string | undefined) => path && !(await reader.data(path)) && this.#lost.add(path);
     await Promise.all(paths.map(check));
   }
 
   /** Has somebody look at the inputs of a dependent job. */
-  attend(scope: GraphScope, layout: JobLayout, { id, serial }: Ticket, gate?: string): void {
-    if (!this.#attended.has(serial)) this.#post(scope, layout, { id, gate });
+  attend(scope: GraphScope, layout: JobLayout, { id, serial }: Ticket, countdown?: string): void {
+    if (!this.#attended.has(serial)) this.#post(scope, layout, { id, countdown });
     this.#attended.add(serial);
   }
 
@@ -56,25 +56,25 @@ export class GraphOps {
     const { id } = record.ticket;
     const expiry = record.expiry !== next?.expiry && record.expiry && layout.expiryOf(record.expiry);
     if (expiry && !this.#lost.has(expiry)) scope.ops.push(deleteOp(expiry));
-    const gate = record.end?.state === 'done' ? undefined : record.gate;
-    if (gate !== undefined && (next?.gate !== gate || next.end?.state === 'done'))
-      this.#post(scope, layout, { id, gate });
-    const outcome = record.end === undefined ? record.awaited?.outcome : undefined;
-    const isSame = next?.awaited?.outcome === outcome;
-    if (outcome === undefined || (isSame && next?.end === undefined)) return;
-    const path = layout.graph.outcomeOf(outcome);
+    const countdown = record.end?.state === 'done' ? undefined : record.countdown;
+    if (countdown !== undefined && (next?.countdown !== countdown || next.end?.state === 'done'))
+      this.#post(scope, layout, { id, countdown });
+    const output = record.end === undefined ? record.awaited?.output : undefined;
+    const isSame = next?.awaited?.output === output;
+    if (output === undefined || (isSame && next?.end === undefined)) return;
+    const path = layout.graph.outputOf(output);
     if (this.#lost.has(path)) return;
     if (!isSame || next?.end?.state !== 'done') {
       const failure = describeFailure({ queue: layout.path, id }, isSame ? next : record.isCancelled && record);
       scope.ops.push(writeOp(path, FAILED));
-      return this.#post(scope, layout, { outcome, failure });
+      return this.#post(scope, layout, { output, failure });
     }
-    const text = encodeOutcome(next);
+    const text = encodeOutput(next);
     const isLarge = Buffer.byteLength(text) > COPIED_BYTES_MAX;
     const subject = layout.recordOf(id);
-    if (isLarge) this.largeResults.push({ subject, path: layout.graph.resultOf(outcome), text, claim: origin });
+    if (isLarge) this.largeResults.push({ subject, path: layout.graph.resultOf(output), text, claim: origin });
     scope.ops.push(writeOp(path, isLarge ? LARGE : text));
-    this.#post(scope, layout, { outcome });
+    this.#post(scope, layout, { output });
   }
 
   #post(scope: GraphScope, { path: queue, graph }: JobLayout, notice: Notice): void {

@@ -26,7 +26,7 @@ async function withGraph(options: JobQueueOptions<string> = {}) {
     stored: () =>
       ['/jobs', '/books']
         .flatMap((path) => treeAt(run, `${path}/layout-3`))
-        .filter((path) => /layout-3\/(inputs|gates|outcomes|results|notices)\//.test(path)),
+        .filter((path) => /layout-3\/(inputs|countdowns|outputs|results|notices)\//.test(path)),
   };
 }
 

@@ -73,7 +73,9 @@ export class GraphModel {
     const run = this.#run;
     const below = (folder: string) => run.childrenOf(folder).map((name) => `${folder}/${name}`);
     return QUEUES.flatMap((queue) => [
-      ...['inputs', 'gates', 'outcomes', 'results', 'notices'].flatMap((name) => below(`${queue}/layout-3/${name}`)),
+      ...['inputs', 'countdowns', 'outputs', 'results', 'notices'].flatMap((name) =>
+        below(`${queue}/layout-3/${name}`),
+      ),
       ...below(`${queue}/layout-3/expiring`).flatMap(below),
       ...below(`${queue}/keys`),
     ]);

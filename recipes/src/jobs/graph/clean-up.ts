@@ -8,36 +8,36 @@ import { Serials } from '../store/ticket.ts';
 import { type GraphRequests, plainRequests } from './requests.ts';
 
 const GROUP_MAX = 1_000;
-const GATES_AT_ONCE = 32;
+const COUNTDOWNS_AT_ONCE = 32;
 
-/** Deletes a gate with its list and its edges, and the outcomes that only it has needed. */
-export async function unlink(requests: GraphRequests, queue: string, gate: string): Promise<void> {
+/** Deletes a countdown with its list and its edges, and the outputs that only it has needed. */
+export async function dropCountdown(requests: GraphRequests, queue: string, countdown: string): Promise<void> {
   const { reader } = requests;
   const paths = new GraphPaths(queue);
-  const path = paths.gateOf(gate);
+  const path = paths.countdownOf(countdown);
   const owner = await reader.data(path);
   if (owner === undefined) return;
-  // This stops a client that is still linking.
+  // This stops a client that still adds edges.
   await requests.send([writeOp(path, owner.data)]);
-  const [list, children] = await Promise.all([reader.data(paths.listOf(gate)), reader.children(path)]);
+  const [list, children] = await Promise.all([reader.data(paths.listOf(countdown)), reader.children(path)]);
   const inputs = list === undefined ? [] : paths.decodeList(list.data);
   const edgeOf = (input: Input, index: number) =>
-    new GraphPaths(input.queue).edgeOf(input.outcome, { queue, gate, index });
+    new GraphPaths(input.queue).edgeOf(input.output, { queue, countdown, index });
   await deleteAll(requests, inputs.map(edgeOf));
-  await dropOutcomes(requests, inputs);
-  await deleteAll(requests, [...children.map((name) => `${path}/${name}`), paths.listOf(gate), path]);
+  await dropOutputs(requests, inputs);
+  await deleteAll(requests, [...children.map((name) => `${path}/${name}`), paths.listOf(countdown), path]);
 }
 
 /** Deletes those that are written, and have no edge. One that is open stays until its job has ended. */
-export async function dropOutcomes(requests: GraphRequests, outcomes: readonly Omit<Input, 'id'>[]): Promise<void> {
+export async function dropOutputs(requests: GraphRequests, outputs: readonly Omit<Input, 'id'>[]): Promise<void> {
   const { client, reader } = requests;
-  const byPath = new Map(outcomes.map((each) => [new GraphPaths(each.queue).outcomeOf(each.outcome), each]));
+  const byPath = new Map(outputs.map((each) => [new GraphPaths(each.queue).outputOf(each.output), each]));
   for (const group of toGroups([...byPath], GROUP_MAX)) {
-    const reading = group.map(async ([path, { queue, outcome }]) => {
-      const result = new GraphPaths(queue).resultOf(outcome);
+    const reading = group.map(async ([path, { queue, output }]) => {
+      const result = new GraphPaths(queue).resultOf(output);
       const [stat, hasResult] = await Promise.all([client.checkExists(path), reader.has(result)]);
       if (stat === undefined || stat.dataLength === 0 || stat.numChildren > 0) return [];
-      // The outcome may have been written after the first look for its result.
+      // The output may have been written after the first look for its result.
       const isLarge = hasResult || (stat.dataLength === LARGE.length && (await reader.has(result)));
       return [isLarge ? [path, result] : [path]];
     });
@@ -70,26 +70,26 @@ export async function leaveGraph(client: CuratorFramework, queue: string): Promi
   const requests = plainRequests(client);
   const { reader } = requests;
   const paths = new GraphPaths(queue);
-  const [gates, outcomes, sources] = await Promise.all([
-    reader.children(paths.gates),
-    reader.children(paths.outcomes),
+  const [countdowns, outputs, sources] = await Promise.all([
+    reader.children(paths.countdowns),
+    reader.children(paths.outputs),
     reader.children(paths.sources),
   ]);
-  for (const group of toGroups(sources.length === 0 ? [] : gates, GATES_AT_ONCE))
-    await Promise.all(group.map((gate) => unlink(requests, queue, gate)));
-  const waiting = new Map<string, { readonly theirs: GraphPaths; readonly gate: string }>();
-  for (const group of toGroups(outcomes, GROUP_MAX))
-    for (const name of (await Promise.all(group.map((outcome) => reader.children(paths.outcomeOf(outcome))))).flat()) {
+  for (const group of toGroups(sources.length === 0 ? [] : countdowns, COUNTDOWNS_AT_ONCE))
+    await Promise.all(group.map((countdown) => dropCountdown(requests, queue, countdown)));
+  const waiting = new Map<string, { readonly theirs: GraphPaths; readonly countdown: string }>();
+  for (const group of toGroups(outputs, GROUP_MAX))
+    for (const name of (await Promise.all(group.map((output) => reader.children(paths.outputOf(output))))).flat()) {
       const edge = paths.readEdge(name);
       if (edge !== undefined && edge.queue !== queue)
-        waiting.set(edge.gate, { theirs: new GraphPaths(edge.queue), gate: edge.gate });
+        waiting.set(edge.countdown, { theirs: new GraphPaths(edge.queue), countdown: edge.countdown });
     }
   const serials = new Serials(internalsOf(client).random);
   for (const group of toGroups([...waiting.values()], GROUP_MAX)) {
-    const posting = group.map(async ({ theirs, gate }) => {
-      const owner = await reader.data(theirs.gateOf(gate));
+    const posting = group.map(async ({ theirs, countdown }) => {
+      const owner = await reader.data(theirs.countdownOf(countdown));
       if (owner === undefined) return;
-      const notice = JSON.stringify({ id: decodeOwner(owner.data).id, gate });
+      const notice = JSON.stringify({ id: decodeOwner(owner.data).id, countdown });
       await requests.send([createOp(`${theirs.notices}/${serials.next()}`, notice)]);
     });
     await Promise.all(posting);
