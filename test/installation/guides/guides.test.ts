@@ -93,17 +93,6 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
     },
   ],
 
-  times: [
-    {
-      shows: 'sends the reminder, and says that the code has expired',
-      async run({ finish }) {
-        expect(await finish()).toMatch(
-          /^sent a reminder\nJobFailedError: .* JobExpiredError: .* had not started at .*\n$/,
-        );
-      },
-    },
-  ],
-
   shared: [
     {
       shows: 'has one leader in its folder, and a successor after kill -9',
@@ -332,6 +321,17 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         const worker = start();
         expect(await finish('nobody')).toMatch(/^JobFailedError: .*nobody is no address/);
         await worker.terminate();
+      },
+    },
+  ],
+
+  times: [
+    {
+      shows: 'sends the reminder, and says that the code has expired',
+      async run({ finish }) {
+        expect(await finish()).toMatch(
+          /^sent a reminder\nJobFailedError: .* JobExpiredError: .* had not started at .*\n$/,
+        );
       },
     },
   ],
