@@ -54,6 +54,8 @@ function newRewriter(refused: string[]): Rewriter {
   return {
     rewrite(direction, bytes) {
       if (direction === 'reply') return { bytes, hangsUp: false };
+      // The server behind would name its own version.
+      if (isHandshake && Buffer.from(bytes).toString() === 'srvr') return { bytes: Buffer.alloc(0), hangsUp: true };
       const out = new JuteWriter();
       frames.push(bytes);
       for (let frame = frames.next(); frame !== undefined; frame = frames.next()) {
