@@ -47,22 +47,32 @@ export const QUEUE_HABITS = habits({
   processors: 'call queue.work(handler)',
 });
 
-export const WORK_HABITS = habits(
+const WORKER = {
+  ...QUEUE_OR_WORKER,
+  name: 'workers have no names: getJob() shows the host and process of each as worker',
+  autorun: 'a worker starts when you call work(), so call it later',
+  'lockDuration lockRenewTime skipLockRenewal': `${NO_RENEWAL}; timeoutMs limits an attempt`,
+  'stalledInterval skipStalledCheck':
+    "a dead worker's jobs run again when its session ends: pass sessionTimeoutMs to connect()",
+  maxStalledCount: 'write maxCrashes, which also counts the last crash: add 1',
+  maxStartedAttempts: 'write attempts for failures, and maxCrashes for crashes',
+  'drainDelay runRetryDelay maximumRateLimitDelay': 'workers are notified and do not poll, so leave it out',
+  'useWorkerThreads workerThreadsOptions workerForkOptions':
+    'there is no sandbox: let the handler await a pool of threads',
+  'keepDone keepFailed': 'pass it to new JobQueue()',
+};
+
+const BATCHES = 'call queue.workInBatches(handler, { size, waitMs })';
+
+export const WORK_HABITS = habits({ ...WORKER, 'batch size waitMs': BATCHES }, 'write work(handler, { concurrency })');
+
+export const BATCH_HABITS = habits(
   {
-    ...QUEUE_OR_WORKER,
-    name: 'workers have no names: getJob() shows the host and process of each as worker',
-    autorun: 'a worker starts when you call work(), so call it later',
-    'lockDuration lockRenewTime skipLockRenewal': `${NO_RENEWAL}; timeoutMs limits an attempt`,
-    'stalledInterval skipStalledCheck':
-      "a dead worker's jobs run again when its session ends: pass sessionTimeoutMs to connect()",
-    maxStalledCount: 'write maxCrashes, which also counts the last crash: add 1',
-    maxStartedAttempts: 'write attempts for failures, and maxCrashes for crashes',
-    'drainDelay runRetryDelay maximumRateLimitDelay': 'workers are notified and do not poll, so leave it out',
-    'useWorkerThreads workerThreadsOptions workerForkOptions':
-      'there is no sandbox: let the handler await a pool of threads',
-    'keepDone keepFailed': 'pass it to new JobQueue()',
+    ...WORKER,
+    batch: 'write size and waitMs themselves',
+    'minSize timeout': 'a batch waits for size jobs, up to waitMs; timeoutMs limits its handler',
   },
-  'write work(handler, { concurrency })',
+  'write workInBatches(handler, { size, waitMs })',
 );
 
 export const KEEP_HABITS = habits(
@@ -123,7 +133,7 @@ export const EDIT_ALL_HABITS = habits({
   state: 'the state is the first argument',
 });
 
-const WATCH = 'queue.watchJob(id) follows one job, and queue.counts() counts them';
+const WATCH = 'queue.watchJob(id) follows one job, queue.watchQueue() the ends of all, and queue.counts() counts them';
 
 export const EVENT_HABITS = habits({
   completed: 'listen for done',

@@ -21,6 +21,9 @@ export interface JobQueueEvents<T, Result = unknown, Data = Jsonified<T>> extend
 
 export const JOB_EVENTS = ['done', 'retrying', 'failed'] as const;
 
+/** The `JobQueue` objects that have ever had a worker. The others have no events but those of their own `cancel`. */
+export const queuesWithWorkers = new WeakSet<object>();
+
 export function emitOutcome<T, Result, Data>(
   events: RecipeEvents<JobQueueEvents<T, Result, Data>>,
   serializer: Serializer<T>,

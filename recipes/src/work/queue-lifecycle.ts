@@ -1,4 +1,5 @@
 /** How every queue closes, and how it reports errors while it runs. */
+import { InvalidArgumentError } from 'zookeeper-client-ts';
 
 /** How to close a queue. Choose a `timeoutMs` below your platform's time between SIGTERM and SIGKILL. */
 export interface CloseQueueOptions {
@@ -31,7 +32,28 @@ export interface ConsumerHandle extends AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-export const toConsumerHandle = <Stop extends object>(
+/** @param calls the handle's `concurrency` reads and writes this one's, so no assignment is taken in silence */
+export function toConsumerHandle<Stop extends object>(
   stop: Stop,
   close: ConsumerHandle['close'],
-): Stop & ConsumerHandle => Object.assign(stop, { close, [Symbol.asyncDispose]: () => close() });
+  calls: { concurrency: number },
+): Stop & ConsumerHandle & { concurrency: number } {
+  const handle = Object.assign(stop, { close, [Symbol.asyncDispose]: () => close(), concurrency: calls.concurrency });
+  return Object.defineProperty(handle, 'concurrency', {
+    get: () => calls.concurrency,
+    set(concurrency: number) {
+      calls.concurrency = concurrency;
+    },
+  });
+}
+
+/** For `onMessage`. What its consumer notes of crashes relies on a `prefetch` that stays the same. */
+export const toFixedConcurrency = (concurrency: number): { concurrency: number } => ({
+  get concurrency() {
+    return concurrency;
+  },
+  set concurrency(_) {
+    const remedy = 'call onMessage again with the new value, and close this consumer';
+    throw new InvalidArgumentError('concurrency', `that of onMessage can't be changed: ${remedy}`);
+  },
+});

@@ -35,7 +35,7 @@ export interface SlotLimits {
 }
 
 export class Slots<Item> {
-  readonly #limits: SlotLimits;
+  #limits: SlotLimits;
   readonly #all = new ChurnMap<Slot<Item>, true>();
   /** The slots that have messages to hand out, or will have, the next one first. */
   readonly #buffer: Slot<Item>[] = [];
@@ -61,6 +61,11 @@ export class Slots<Item> {
   /** The slot whose message is handed out next. */
   get next(): Slot<Item> | undefined {
     return this.#buffer[0];
+  }
+
+  /** The items beyond a lower limit stay. */
+  setPrefetch(prefetch: number): void {
+    this.#limits = { prefetch, takesOnDemand: this.#limits.takesOnDemand };
   }
 
   all(): Slot<Item>[] {

@@ -58,6 +58,8 @@ const deployment = (works: string, feed?: (reader: Reader, round: number) => Pro
 const PAGES: Record<string, string> = {
   stream: 'job-streams',
   primes: 'long-jobs',
+  'watch-queue': 'follow-jobs',
+  'worker-concurrency': 'job-limits',
   batches: 'batches-and-outbox',
   outbox: 'batches-and-outbox',
   shared: 'embedded',
@@ -309,6 +311,27 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
     },
   ],
 
+  'watch-queue': [
+    {
+      shows: 'prints the ends of jobs that another process has run or cancelled',
+      async run({ start, client }) {
+        const reader = start();
+        await using videos = new JobQueue(client, '/jobs/videos');
+        videos.work(() => undefined);
+        // Nothing shows when the reader has begun.
+        await eventually(async () => {
+          await (await videos.add('intro.mp4')).result();
+          expect(reader.program.stdout).toContain('is done');
+        });
+        await videos.add('outro.mp4', { id: 'outro', delayMs: 60_000 });
+        await videos.cancel('outro');
+        await reader.program.prints('outro has failed: JobCancelledError');
+        await reader.terminate();
+        expect(reader.program.stdout).not.toContain('missed');
+      },
+    },
+  ],
+
   'job-limits': [
     {
       shows: "starts the small tenant's job second, and the large one's in their order",
@@ -316,6 +339,15 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
         const lines = (await finish()).trim().split('\n');
         const large = Array.from({ length: 12 }, (_, page) => `large tenant, page ${page}`);
         expect(lines).toEqual([large[0], 'small tenant, page 0', ...large.slice(1)]);
+      },
+    },
+  ],
+
+  'worker-concurrency': [
+    {
+      shows: 'runs as many jobs at once as it has set',
+      async run({ finish }) {
+        expect(await finish()).toBe('4 at once\n2 at once\n');
       },
     },
   ],
@@ -461,13 +493,14 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
     },
     {
       shows: 'fails only the bad job of a batch',
+      stderr: /^(zookeeper:.*a page has no name\n( .*\n)*)+$/,
       async run({ start, client }) {
         const worker = start('home', '', 'cart');
         await using visits = new JobQueue(client, '/jobs/visits');
         await eventually(async () => expect(await visits.counts()).toMatchObject({ done: 2, failed: 1 }));
         expect(await visits.getJobs('failed')).toMatchObject([{ data: '', attempts: 3 }]);
         await worker.terminate();
-        expect(worker.program.stdout).toBe('inserted 1\n'.repeat(2));
+        expect(worker.program.stdout).toBe(`inserted 2\n${'inserted 0\n'.repeat(2)}`);
       },
     },
     {

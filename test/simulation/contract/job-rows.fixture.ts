@@ -1,8 +1,21 @@
 /** The rows of the job queue and its jobs. */
+import { filter } from 'rxjs';
 import type { CuratorFramework } from 'zookeeper-client-ts';
-import { type HeldJob, type JobOptions, JobQueue } from 'zookeeper-recipes-ts';
-import { closure, loop, once, recipeRequest, settlement, upkeep } from './kinds.fixture.ts';
-import { and, closable, closeIfObserved, closing, firstOf, PATH, type Row, rowsOf } from './row.fixture.ts';
+import { type HeldJob, type JobOptions, JobQueue, type WorkerHandle } from 'zookeeper-recipes-ts';
+import { watchQueue$ } from 'zookeeper-recipes-ts/rx';
+import { closure, loop, once, recipeRequest, settlement, subscription, upkeep } from './kinds.fixture.ts';
+import {
+  and,
+  type Call,
+  closable,
+  closeIfObserved,
+  closing,
+  firstFrom,
+  firstOf,
+  PATH,
+  type Row,
+  rowsOf,
+} from './row.fixture.ts';
 import type { Stage } from './stage.fixture.ts';
 
 function queueOf(client: CuratorFramework): JobQueue<string> {
@@ -53,12 +66,13 @@ const holding = {
 };
 
 /** A worker whose job returns when `work` is aborted. */
-const working = {
+const working = (start: (queue: JobQueue<string>, handler: () => unknown) => WorkerHandle) => ({
   make: async (stage: Stage) => {
     await addByOther(stage);
     const queue = queueOf(stage.client);
     const work = new AbortController();
-    const stop = queue.work(
+    const stop = start(
+      queue,
       () => work.signal.aborted || new Promise((resolve) => work.signal.addEventListener('abort', resolve)),
     );
     return { queue, work, stop };
@@ -67,7 +81,44 @@ const working = {
     work.abort();
     return queue.close();
   },
+});
+
+type Working = Awaited<ReturnType<ReturnType<typeof working>['make']>>;
+
+const closeWorker: Call<Working> = {
+  kind: stopping,
+  call: ({ work, stop }, options) => {
+    work.abort();
+    return stop.close(options);
+  },
+  tidy: ({ queue }, stage) => closeIfObserved(queue, stage),
+  outlastsAbort: true,
+  isThin: true,
 };
+
+/** By stage: resolves when the reader has begun. It does not see a job that has ended before. */
+const readerStarts = new WeakMap<Stage, PromiseWithResolvers<void>>();
+
+const anEnd = {
+  gives: ({ type }: { type: string }) => type === 'failed' || type === 'gap',
+  waitsFor: async (stage: Stage) => {
+    const start = Promise.withResolvers<void>();
+    readerStarts.set(stage, start);
+    await addByOther(stage);
+    return () => start.promise.then(() => byOther(stage, (queue) => queue.cancel('id')));
+  },
+};
+
+/** Returns a test for the awaited event. A reader that begins in an outage gets a gap, which counts once the job has ended. */
+function beginReading(stage: Stage): (event: { type: string }) => boolean {
+  readerStarts.get(stage)?.resolve();
+  return ({ type }) => type !== 'gap' || count('failed')(stage) > 0;
+}
+
+async function* awaitedOf(stage: Stage, events: AsyncIterable<{ type: string }>) {
+  const isAwaited = beginReading(stage);
+  for await (const event of events) if (isAwaited(event)) yield event;
+}
 
 export const JOB_ROWS: readonly Row[] = [
   ...rowsOf(
@@ -93,6 +144,17 @@ export const JOB_ROWS: readonly Row[] = [
         call: (queue, options, stage) => firstOf(stage, queue.consume(options)),
         gives: { data: 'job' },
         waitsFor: async (stage) => () => addByOther(stage),
+      },
+      'JobQueue.watchQueue': {
+        ...anEnd,
+        kind: loop,
+        call: (queue, options, stage) => firstOf(stage, awaitedOf(stage, queue.watchQueue(options))),
+      },
+      watchQueue$: {
+        ...anEnd,
+        kind: { ...subscription, sessionOver: loop.sessionOver },
+        call: (queue, _, stage) => firstFrom(watchQueue$(queue).pipe(filter(beginReading(stage)))),
+        isThin: true,
       },
       'JobQueue.result': { ...result, call: (queue, options) => queue.result('id', options) },
     },
@@ -222,16 +284,16 @@ export const JOB_ROWS: readonly Row[] = [
     }),
     closing('JobQueue', { kind: stopping }),
   ),
-  ...rowsOf<Awaited<ReturnType<typeof working.make>>>(working, {
-    'ConsumerHandle.close of work': {
-      kind: stopping,
-      call: ({ work, stop }, options) => {
-        work.abort();
-        return stop.close(options);
-      },
-      tidy: ({ queue }, stage) => closeIfObserved(queue, stage),
-      outlastsAbort: true,
-      isThin: true,
-    },
-  }),
+  ...rowsOf<Working>(
+    working((queue, handler) => queue.work(handler)),
+    { 'ConsumerHandle.close of work': closeWorker },
+  ),
+  ...rowsOf<Working>(
+    working((queue, handler) => queue.workInBatches(handler, { waitMs: 60_000 })),
+    { 'ConsumerHandle.close of workInBatches': closeWorker },
+  ),
+  ...rowsOf<Working>(
+    working((queue, handler) => Object.assign(queue.work(handler), { concurrency: 3 })),
+    { 'ConsumerHandle.close of a worker whose concurrency was raised': closeWorker },
+  ),
 ];

@@ -38,6 +38,7 @@ async function inHandler(queue, handler) {
 const CALLS = {
   QUEUE_HABITS: [({ client }, options) => new JobQueue(client, '/b', options)],
   WORK_HABITS: [({ queue }, options) => queue.work(idle, options)(), ({ queue }, options) => queue.consume(options)],
+  BATCH_HABITS: [({ queue }, options) => queue.workInBatches(idle, options)()],
   KEEP_HABITS: [({ client }, keepDone) => new JobQueue(client, '/b', { keepDone })],
   JOB_HABITS: [
     ({ queue }, options) => queue.add('text', options),

@@ -72,6 +72,7 @@ const ROWS: Record<string, Row> = {
   'messages$ of a queue': ofRecipe(queueOf(DistributedQueue), rx.messages$),
   'messages$ of jobs': ofRecipe(jobs, rx.messages$),
   jobEvents$: ofRecipe(jobs, rx.jobEvents$),
+  watchQueue$: ofRecipe(jobs, rx.watchQueue$),
   watchJob$: ofRecipe(withJob, (queue) => rx.watchJob$(queue, 'a')),
   'leadership$ of lead': ofRecipe((client) => lead(client, '/leader', idle), rx.leadership$),
   'leadership$ of a latch': ofRecipe((client) => new LeaderLatch(client, '/leader').start(), rx.leadership$),
@@ -92,6 +93,7 @@ const ROWS: Record<string, Row> = {
   ),
   'consume at most once': ofRecipe(queueOf(DistributedQueue), (queue) => queue.consume({ delivery: 'at-most-once' })),
   'consume of jobs': ofRecipe(jobs, consume),
+  watchQueue: ofRecipe(jobs, (queue) => queue.watchQueue()),
   watchJob: ofRecipe(withJob, (queue) => queue.watchJob('a')),
 };
 

@@ -19,31 +19,53 @@ export type JobHandler<T, Result, Data> = (
   job: Job<T, Data>,
 ) => Result | ObservableOf<Result> | PromiseLike<Result | ObservableOf<Result>>;
 
+/** What the calls of one worker share. */
+export interface HandlerScope {
+  /** The queue's. */
+  readonly path: string;
+  readonly report: (error: unknown, id?: string, attempt?: number) => void;
+  /** The program's signal, which closes the worker. */
+  readonly signal: AbortSignal | undefined;
+}
+
 /** Resolves when the call is over, or when its job was taken away. Never rejects. */
 export function workOn<T, Result>(
+  scope: HandlerScope,
   running: RunningJob<T, Result>,
   handler: (job: Job<T>) => unknown,
-  report: (error: unknown, id: string, attempt: number) => void,
-  workerSignal: AbortSignal | undefined,
 ): Promise<Handled | undefined> {
-  const { job, span, held } = running;
-  const reportOwn = (error: unknown) => report(error, job.id, job.attempt);
-  const fail = (error: unknown): Promise<void> => {
-    if (isStopped(running.client, workerSignal, error)) return running.release();
-    if (!running.expects(error) && (held.isHeld() || !isInterruption(job.signal, error))) reportOwn(error);
-    return running.isOpen ? running.fail(error).catch(reportOwn) : Promise.resolve();
-  };
-  // A completion that the server refuses fails the attempt.
-  const complete = (result: Result): Promise<void> =>
-    running.isInterrupted ? running.release() : running.complete(result).catch(fail);
+  const { job, span } = running;
   return new Promise((resolve) => {
     running.onTakenAway = () => resolve(undefined);
     // By the type of `work`, both its result and the values of its Observable are a `Result`.
     const work = () => runWork(() => handler(job), running) as Promise<Result>;
     const call = () => callHandler(running.client.clock, work, () => running);
     (span === undefined ? call() : span.run(call)).then(
-      (result) => resolve(running.isOpen ? { settling: complete(result) } : undefined),
-      (error: unknown) => resolve({ settling: fail(error) }),
+      (result) => resolve(running.isOpen ? { settling: completeAttempt(scope, running, result) } : undefined),
+      (error: unknown) => resolve({ settling: failAttempt(scope, running, error) }),
     );
   });
+}
+
+/** A completion that the server refuses fails the attempt. Never rejects. */
+export function completeAttempt<T, Result>(
+  scope: HandlerScope,
+  running: RunningJob<T, Result>,
+  result: Result,
+): Promise<void> {
+  if (running.isInterrupted) return running.release();
+  return running.complete(result).catch((error: unknown) => failAttempt(scope, running, error));
+}
+
+/** Never rejects. */
+export function failAttempt<T, Result>(
+  scope: HandlerScope,
+  running: RunningJob<T, Result>,
+  error: unknown,
+): Promise<void> {
+  const { job, held } = running;
+  const report = (error: unknown) => scope.report(error, job.id, job.attempt);
+  if (isStopped(running.client, scope.signal, error)) return running.release();
+  if (!running.expects(error) && (held.isHeld() || !isInterruption(job.signal, error))) report(error);
+  return running.isOpen ? running.fail(error).catch(report) : Promise.resolve();
 }

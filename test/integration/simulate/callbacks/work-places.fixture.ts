@@ -96,6 +96,11 @@ export const WORK_PLACES: Place[] = [
   job('a job', {}, /JobQueue, attempt 1: job order-17 of \/shop .* running for 3\d\d s/),
   job('a job with timeoutMs', { timeoutMs: 60_000 }, /JobQueue.*job order-17 of \/shop failed: OperationTimeoutError/),
   {
+    ...job('a batch of jobs', {}, /JobQueue, attempt 1: job order-17 of \/shop .* running for 3\d\d s/),
+    covers: ['BatchHandler'],
+    start: (client, code) => jobsOf(client).workInBatches((_jobs, batch) => code(batch)),
+  },
+  {
     ...job("a job's serializer", {}, /./),
     covers: ['Serializer.deserialize'],
     names: ['JobQueue', PATH, 'order-17'],

@@ -1,0 +1,184 @@
+/**
+ * Calls a program's function for several jobs, and ends each attempt by the outcome.
+ *
+ * What must always hold: a job uses no attempt because the signal of another one has interrupted the call.
+ */
+import { InvalidArgumentError } from 'zookeeper-client-ts';
+import { callHandler, isError, onAbort, publishCaught } from 'zookeeper-client-ts/internal';
+import { type Returned, runWork } from '../../call/run-work.ts';
+import type { Jsonified } from '../../json/jsonified.ts';
+import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
+import { askFirst, isInterruption } from '../../ownership/ownership.ts';
+import type { Handled } from '../../work/message-loop.ts';
+import type { Job } from './job.ts';
+import type { RunningJob } from './running-job.ts';
+import { completeAttempt, failAttempt, type HandlerScope } from './work-on.ts';
+
+/** A job in a batch. */
+export interface BatchJob<T, Data = Jsonified<T>> extends Job<T, Data> {
+  /**
+   * Makes this job's attempt fail when the handler has ended. The other jobs are not affected. Returns an `Error`, which
+   * can take the job's place in a list of results.
+   */
+  fail(error: unknown): Error;
+}
+
+/**
+ * Does a batch of jobs. It returns a list with a result for each job, in their order, or nothing. An `Error` in that list
+ * fails its job. If it throws, the attempts of all jobs have failed. Of an Observable, the last value counts.
+ *
+ * `batch.signal` fires with the first of the jobs' signals. If the handler has read it, and ends after it has fired, no job
+ * is done. Those whose time was not up run again, and use no attempt.
+ * @inline
+ */
+export type BatchHandler<T, Result, Data> = (
+  jobs: BatchJob<T, Data>[],
+  batch: { readonly signal: AbortSignal },
+  // biome-ignore lint/suspicious/noConfusingVoidType: a handler may return nothing only if a result may be nothing
+) => Returned<readonly (Result | Error)[]> | Returned<Result & void> | AnyIfUnknown<Result>;
+
+/**
+ * A queue that names no type of results takes whatever a handler returns. With `unknown extends Result`, no queue would
+ * be assignable to a plain `JobQueue`.
+ * @inline
+ */
+// biome-ignore lint/suspicious/noConfusingVoidType: with `undefined`, the union would also take `unknown`
+type AnyIfUnknown<Result> = Result extends NonNullable<unknown> | null | void ? never : unknown;
+
+type Ending =
+  { readonly kind: 'returned'; readonly value: unknown } | { readonly kind: 'threw'; readonly error: unknown };
+
+export class Batch<T, Result> {
+  readonly #scope: HandlerScope;
+  readonly #jobs: readonly RunningJob<T, Result>[];
+  /** What the handler has passed to `fail`. */
+  readonly #failures = new Map<RunningJob<T, Result>, unknown>();
+  /** What `snooze` has returned → its pause. */
+  readonly #snoozes = new Map<unknown, number>();
+  #controller: AbortController | undefined;
+  /** The job whose signal has fired that of the batch. */
+  #cause: RunningJob<T, Result> | undefined;
+  #hasEnded = false;
+
+  constructor(scope: HandlerScope, jobs: readonly RunningJob<T, Result>[]) {
+    this.#scope = scope;
+    this.#jobs = jobs;
+  }
+
+  /** Made when it is first read, as are those of the jobs. */
+  get signal(): AbortSignal {
+    if (this.#controller !== undefined) return this.#controller.signal;
+    const controller = new AbortController();
+    this.#controller = controller;
+    for (const running of this.#jobs) {
+      const fire = () => {
+        this.#cause ??= running;
+        controller.abort(running.signal.reason);
+      };
+      if (running.signal.aborted) fire();
+      else onAbort(running.signal, fire);
+    }
+    return askFirst(controller.signal, () => this.#jobs.every(({ held }) => held.isHeld()));
+  }
+
+  /** Resolves when the call is over, or when all its jobs were taken away. It needs a job. Never rejects. */
+  run(handler: BatchHandler<T, unknown, Jsonified<T>>): Promise<Handled | undefined> {
+    const jobs = this.#jobs;
+    const first = jobs[0] as RunningJob<T, Result>;
+    const signalOf = () => this.signal;
+    const batch = {
+      get signal() {
+        return signalOf();
+      },
+    };
+    const given = jobs.map((running) => this.#toBatchJob(running));
+    const work = () => runWork(() => handler(given, batch), this);
+    const timed = {
+      describe: () => `the batch of ${first.describe()}`,
+      isOver: () => jobs.every((job) => job.isOver()),
+    };
+    const call = () => callHandler(first.client.clock, work, () => timed);
+    return new Promise((resolve) => {
+      let left = jobs.length;
+      for (const running of jobs) {
+        running.onTakenAway = () => (--left === 0 ? resolve(undefined) : undefined);
+        running.onHandOut();
+      }
+      // The work of several jobs belongs to none of their traces.
+      (jobs.length === 1 && first.span ? first.span.run(call) : call()).then(
+        (value) => resolve({ settling: this.#settle({ kind: 'returned', value }) }),
+        (error: unknown) => resolve({ settling: this.#settle({ kind: 'threw', error }) }),
+      );
+    });
+  }
+
+  #toBatchJob(running: RunningJob<T, Result>): BatchJob<T> {
+    const { path } = this.#scope;
+    const fail = (error: unknown): Error => {
+      const { id } = running.job;
+      if (this.#hasEnded)
+        throw new RecipeStateError(`fail comes too late: the batch with the job ${id} of ${path} has ended`, { path });
+      publishCaught(error);
+      this.#failures.set(running, error);
+      return isRealError(error) ? error : new Error(`the job ${id} of ${path} has failed`, { cause: error });
+    };
+    const snooze = (pauseMs: number): Error => {
+      const thrown = running.snooze(pauseMs);
+      this.#snoozes.set(thrown, pauseMs);
+      return thrown;
+    };
+    return Object.assign(running.job, { fail, snooze });
+  }
+
+  /** Never rejects. */
+  #settle(ending: Ending): Promise<unknown> {
+    this.#hasEnded = true;
+    const cause = this.#causeOf(ending);
+    const settle = (running: RunningJob<T, Result>, index: number): Promise<void> | undefined => {
+      if (!running.isOpen) return undefined;
+      if (cause !== undefined) return this.#giveBack(running, cause);
+      if (this.#failures.has(running)) return failAttempt(this.#scope, running, this.#failures.get(running));
+      return ending.kind === 'threw' ? this.#fail(running, ending.error) : this.#complete(running, ending.value, index);
+    };
+    if (cause !== undefined && ending.kind === 'threw' && !isInterruption(cause.signal, ending.error))
+      this.#scope.report(ending.error, cause.job.id, cause.job.attempt);
+    return Promise.all(this.#jobs.map(settle));
+  }
+
+  /** The job whose signal has interrupted the call, if any has. */
+  #causeOf(ending: Ending): RunningJob<T, Result> | undefined {
+    if (this.#cause !== undefined || ending.kind === 'returned') return this.#cause;
+    return this.#jobs.find((running) => !running.held.isHeld() && isInterruption(running.signal, ending.error));
+  }
+
+  #giveBack(running: RunningJob<T, Result>, cause: RunningJob<T, Result>): Promise<void> {
+    const hasTimedOut = Object(cause.signal.reason).code === 'OPERATION_TIMEOUT';
+    // The timers have started together, so this job's is due too.
+    return hasTimedOut && running.policy.timeoutMs <= cause.policy.timeoutMs ? running.ended : running.release();
+  }
+
+  /** `throw job.snooze(ms)` holds for all jobs, as any throw does. */
+  #fail(running: RunningJob<T, Result>, error: unknown): Promise<void> {
+    const pauseMs = this.#snoozes.get(error);
+    return failAttempt(this.#scope, running, pauseMs === undefined ? error : running.snooze(pauseMs));
+  }
+
+  /** Handlers often return what their last call has returned. That must neither fail the jobs, nor repeat them. */
+  #complete(running: RunningJob<T, Result>, returned: unknown, index: number): Promise<void> {
+    const { length } = this.#jobs;
+    const results: readonly unknown[] | undefined = Array.isArray(returned) ? returned : undefined;
+    if (results !== undefined && results.length !== length) {
+      const problem = `a batch of ${length} jobs has returned a list of ${results.length}: return a result for each job, or nothing`;
+      running.loseResult(new InvalidArgumentError('result', problem));
+    }
+    const result = results?.length === length ? results[index] : undefined;
+    // By the type of the handler, all else is a `Result`.
+    return isRealError(result)
+      ? failAttempt(this.#scope, running, result)
+      : completeAttempt(this.#scope, running, result as Result);
+  }
+}
+
+/** Data with a name and a message is a result. Only an error hides its stack. */
+const isRealError = (value: unknown): value is Error =>
+  isError(value) && 'stack' in value && !Object.keys(value).includes('stack');

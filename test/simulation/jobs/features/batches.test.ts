@@ -1,0 +1,253 @@
+/** Workers whose handler gets several jobs. */
+import { of } from 'rxjs';
+import { describe, expect, expectTypeOf, it } from 'vitest';
+import { type BatchJob, type BatchWorkOptions, JobQueue, lockManager } from 'zookeeper-recipes-ts';
+import { numbers } from '../../../support/recipes/queue.fixture.ts';
+import { forever, NO_JOBS } from '../jobs.fixture.ts';
+import { invalid, withFeatures } from './features.fixture.ts';
+
+type Handler = (jobs: BatchJob<string>[], batch: { readonly signal: AbortSignal }) => unknown;
+
+const untilAborted = (signal: AbortSignal) =>
+  new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+
+async function withBatches(options: BatchWorkOptions, handler: Handler = () => undefined) {
+  const world = await withFeatures();
+  /** The ids of each batch. */
+  const batches: string[] = [];
+  const record: Handler = (jobs, batch) => {
+    batches.push(jobs.map(({ id }) => id).join(' '));
+    return handler(jobs, batch);
+  };
+  const worker = await world.run.perform(() => world.jobs.workInBatches(record, options));
+  await world.soon();
+  const outcomes = async (...ids: string[]) => {
+    const found: string[] = [];
+    for (const id of ids) found.push(await world.info(id).then((job) => `${job?.state} ${job?.attempts}`));
+    return found;
+  };
+  return { ...world, batches, worker, outcomes };
+}
+
+describe('a batch', () => {
+  it('starts when it is full, or when its first job has waited', async () => {
+    const { run, addEach, add, batches, counts } = await withBatches({ size: 3, waitMs: 1_000 });
+    await addEach(['a', 'b', 'c', 'd']);
+    await add('e');
+    expect(batches).toEqual(['a b c']);
+    await run.runFor(700);
+    expect([batches, await counts()]).toEqual([['a b c', 'd e'], { ...NO_JOBS, done: 5 }]);
+  });
+
+  it('has 100 jobs by default', async () => {
+    const { run, addEach, batches } = await withBatches({});
+    await addEach(numbers(250));
+    await run.runFor(500);
+    expect(batches.map((ids) => ids.split(' ').length)).toEqual([100, 100, 50]);
+  });
+
+  it('has one job of a key', async () => {
+    const { run, ask, batches } = await withBatches({});
+    await ask((queue) => queue.addBulk(['a1', 'a2', 'b1', 'b2'].map((id) => ({ id, key: id[0], data: '' }))));
+    await run.runFor(500);
+    expect(batches.map((ids) => ids.split(' ').sort().join(' '))).toEqual(['a1 b1', 'a2 b2']);
+  });
+
+  it('counts once towards concurrency, and a busy worker takes no more jobs', async () => {
+    const { run, add, addEach, soon, batches, worker, counts } = await withBatches({ size: 3 }, forever);
+    await add('a');
+    await addEach(['b', 'c', 'd', 'e', 'f', 'g', 'h', 'i']);
+    expect([batches, await counts()]).toEqual([['a'], { ...NO_JOBS, running: 1, waiting: 8 }]);
+    await run.perform(() => {
+      worker.concurrency = 3;
+    });
+    await soon();
+    expect([batches, await counts()]).toEqual([['a', 'b c d', 'e f g'], { ...NO_JOBS, running: 7, waiting: 2 }]);
+    expect(() => (worker.concurrency = 4_000)).toThrow('4000 batches of 3 jobs');
+  });
+
+  it('leaves out a job that is cancelled while it waits', async () => {
+    const { run, addEach, ask, batches, outcomes } = await withBatches({ waitMs: 2_000 });
+    await addEach(['a', 'b']);
+    await ask((queue) => queue.cancel('a'));
+    expect(await outcomes('a')).toEqual(['failed 0']);
+    await run.runFor(2_000);
+    expect(batches).toEqual(['b']);
+  });
+
+  it.each(['worker', 'queue', 'client'] as const)('waits no longer when the %s closes', async (closed) => {
+    const { run, jobs, worker, addEach, batches, counts, now } = await withBatches({ waitMs: 60_000 });
+    await addEach(['a', 'b']);
+    const before = now();
+    await run.perform(() => ({ worker, queue: jobs, client: run.client })[closed].close());
+    expect([batches, await counts(), now() - before < 1_000]).toEqual([['a b'], { ...NO_JOBS, done: 2 }, true]);
+    await run.perform(() => run.client.close());
+    expect(run.timers).toBe(0);
+  });
+
+  it('goes back when closing stops waiting', async () => {
+    const { run, worker, addEach, outcomes, errors } = await withBatches({}, (_, { signal }) => untilAborted(signal));
+    await addEach(['a', 'b']);
+    await run.perform(() => worker.close({ timeoutMs: 100 }));
+    expect([await outcomes('a', 'b'), errors]).toEqual([['waiting 0', 'waiting 0'], []]);
+  });
+
+  it('may close its own worker', async () => {
+    const world = await withBatches({}, () => world.worker.close());
+    await world.addEach(['a', 'b']);
+    await world.add('c');
+    expect(await world.outcomes('a', 'b', 'c')).toEqual(['done 1', 'done 1', 'waiting 0']);
+  });
+});
+
+describe('the outcome', () => {
+  it('is a list of results, in which an Error fails its job', async () => {
+    const toResult = (job: BatchJob<string>) =>
+      job.id === 'b' ? job.fail('planned') : job.id === 'c' ? new Error('listed') : job.id.repeat(2);
+    const { addEach, info, errors } = await withBatches({ attempts: 1 }, (jobs) => of(jobs.map(toResult)));
+    await addEach(['a', 'b', 'c', 'd']);
+    expect([await info('a'), await info('b'), await info('c'), await info('d')]).toMatchObject([
+      { result: 'aa' },
+      { state: 'failed', error: { message: 'planned' } },
+      { state: 'failed', error: { message: 'listed' } },
+      { result: 'dd' },
+    ]);
+    expect(errors).toHaveLength(2);
+  });
+
+  it('may be data that has a name and a message', async () => {
+    const result = { name: 'Ann', message: 'Hello', stack: 'MERN' };
+    const { add, info } = await withBatches({}, () => [result]);
+    await add('a');
+    expect(await info('a')).toMatchObject({ state: 'done', result });
+  });
+
+  it('is done without a result after any other value, and result() names a list of the wrong length', async () => {
+    const { addEach, ask, counts } = await withBatches({}, ([job]) => (job?.id === 'a' ? { rows: 2 } : [17]));
+    await addEach(['a', 'b']);
+    await addEach(['c', 'd']);
+    expect([await ask((queue) => queue.result('a')), await counts()]).toEqual([undefined, { ...NO_JOBS, done: 4 }]);
+    await expect(ask((queue) => queue.result('c'))).rejects.toThrow('a batch of 2 jobs has returned a list of 1');
+  });
+
+  it('of a throw is a failed attempt for each job, and the last attempts are made alone', async () => {
+    const { run, addEach, batches, outcomes } = await withBatches({ retryPauseMs: 0 }, (jobs) => {
+      if (jobs.some(({ id }) => id === 'bad')) throw new Error('planned');
+    });
+    await addEach(['a', 'bad', 'c']);
+    await run.runFor(500);
+    expect(batches.map((ids) => ids.split(' ').length)).toEqual([3, 3, 1, 1, 1]);
+    expect(await outcomes('a', 'bad', 'c')).toEqual(['done 3', 'failed 3', 'done 3']);
+  });
+
+  it('of a snooze concerns its job, and all jobs if it is thrown', async () => {
+    const { addEach, outcomes, errors } = await withBatches({}, ([job]) => {
+      const snooze = job?.snooze(60_000);
+      if (job?.id === 'c') throw snooze;
+    });
+    await addEach(['a', 'b']);
+    await addEach(['c', 'd']);
+    expect([await outcomes('a', 'b', 'c', 'd'), errors]).toEqual([
+      ['delayed 0', 'done 1', 'delayed 0', 'delayed 0'],
+      [],
+    ]);
+  });
+
+  it("can't be changed after the handler has ended", async () => {
+    const seen: BatchJob<string>[] = [];
+    const { add } = await withBatches({}, (jobs) => void seen.push(...jobs));
+    await add('a');
+    expect(() => seen[0]?.fail('late')).toThrow('fail comes too late');
+  });
+});
+
+describe('the signal', () => {
+  const heard: Record<string, Handler> = {
+    'throws its reason': (_, { signal }) => untilAborted(signal),
+    returns: (_, { signal }) => untilAborted(signal).catch(() => undefined),
+    'fails each job': (jobs, { signal }) => untilAborted(signal).catch((error) => jobs.map((job) => job.fail(error))),
+    "throws that of the job's own": ([job]) => job && untilAborted(job.signal),
+  };
+
+  it.each(Object.keys(heard))('of a cancelled job costs the others no attempt if the handler %s', async (how) => {
+    const handler: Handler = (jobs, batch) => (jobs.length === 3 ? heard[how]?.(jobs, batch) : undefined);
+    const { addEach, ask, outcomes, errors, batches } = await withBatches({}, handler);
+    await addEach(['a', 'b', 'c']);
+    await ask((queue) => queue.cancel('a'));
+    expect([await outcomes('a', 'b', 'c'), errors]).toEqual([['failed 0', 'done 1', 'done 1'], []]);
+    expect(batches).toEqual(['a b c', 'b c']);
+  });
+
+  it.each([heard['throws its reason'], forever])(
+    'fails all jobs at timeoutMs, which begins with the batch',
+    async (work) => {
+      const options = { waitMs: 2_000, timeoutMs: 1_000, retryPauseMs: 60_000 };
+      const { run, addEach, add, outcomes, batches } = await withBatches(options, work);
+      await addEach(['a', 'b']);
+      await run.runFor(2_500);
+      expect(await outcomes('a', 'b')).toEqual(['running 0', 'running 0']);
+      await run.runFor(500);
+      expect(await outcomes('a', 'b')).toEqual(['delayed 1', 'delayed 1']);
+      await add('c');
+      await run.runFor(2_000);
+      expect(batches).toEqual(['a b', 'c']);
+    },
+  );
+
+  it("fires at one job's own time limit, and the others run again", async () => {
+    const handler: Handler = (jobs, { signal }) => (jobs.length > 1 ? untilAborted(signal) : undefined);
+    const { run, ask, outcomes } = await withBatches({ attempts: 1 }, handler);
+    await ask((queue) =>
+      queue.addBulk([
+        { id: 'a', data: '' },
+        { id: 'b', data: '', timeLimitMs: 500 },
+      ]),
+    );
+    await run.runFor(1_000);
+    expect(await outcomes('a', 'b')).toEqual(['done 1', 'failed 1']);
+  });
+
+  it('of an inner lock that a drain has fired leaves no job done', async () => {
+    const world = await withBatches({}, () =>
+      lockManager(world.run.client, '/locks').request('a', ({ signal }) => untilAborted(signal).catch(() => undefined)),
+    );
+    await world.addEach(['a', 'b']);
+    await world.run.perform(() => world.run.client.drain({ timeoutMs: 2_000 }));
+    expect(await world.outcomes('a', 'b')).toEqual(['waiting 0', 'waiting 0']);
+  });
+});
+
+it('a job that one more crash would fail runs alone, and waits for no others', async () => {
+  const { run, jobs, addEach, serveElsewhere, counts } = await withFeatures();
+  const kill = await serveElsewhere({ concurrency: 3 });
+  await addEach(['a', 'b', 'c'], 'hold');
+  await kill();
+  const sizes: number[] = [];
+  jobs.workInBatches((batch) => void sizes.push(batch.length), { maxCrashes: 2, waitMs: 60_000 });
+  await run.runFor(2_000);
+  expect([sizes, await counts()]).toEqual([[1, 1, 1], { ...NO_JOBS, done: 3 }]);
+});
+
+it('wrong options are refused, and those of batches are named in work', async () => {
+  const { jobs } = await withFeatures();
+  for (const options of [{ size: 0 }, { size: 1.5 }, { waitMs: -1 }, { waitMs: 60_001 }, { concurrency: 101 }])
+    expect(() => jobs.workInBatches(() => undefined, options)).toThrow(
+      expect.objectContaining(invalid(Object.keys(options).join())),
+    );
+  expect(() => jobs.workInBatches({} as never)).toThrow('a function is needed');
+  expect(() => jobs.work(() => undefined, { batch: { size: 5 } } as never)).toThrow('workInBatches');
+});
+
+it('the types demand the results that the queue promises', async () => {
+  const { run } = await withFeatures();
+  const texts = new JobQueue<{ at: Date }, string>(run.client, '/texts');
+  texts.workInBatches(async (jobs) => jobs.map((job) => (job.data.at === '' ? job.fail('planned') : job.data.at)));
+  // @ts-expect-error: a result is missing
+  texts.workInBatches(async () => undefined);
+  // @ts-expect-error: a number is no text
+  texts.workInBatches((jobs) => jobs.map(() => 1));
+  new JobQueue(run.client, '/any').workInBatches(async () => ({ rows: 2 }));
+  new JobQueue<string, void>(run.client, '/void').workInBatches(async (jobs) => {
+    expectTypeOf(jobs).toEqualTypeOf<BatchJob<string>[]>();
+  });
+});
