@@ -91,6 +91,20 @@ tests:
             exp_annotations: { summary: Items of the queue /bad keep failing }
   - interval: 1m
     input_series:
+      - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/bad",state="failed"}'
+        values: "0+0x9 1+0x20"
+      - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/good",state="failed"}'
+        values: "3+0x20 0+0x4 1+0x4"
+      - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/good",state="dependent"}'
+        values: "50+0x30"
+    alert_rule_test:
+      - alertname: ZooKeeperQueueHasFailedJobs
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: shop, path: /bad }
+            exp_annotations: { summary: The queue /bad has had failed jobs for 15 minutes }
+  - interval: 1m
+    input_series:
       - series: 'zookeeper_client_disconnected{job="shop",instance="a"}'
         values: "1+0x30"
       - series: 'zookeeper_client_disconnected{job="shop",instance="b"}'

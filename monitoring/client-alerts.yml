@@ -49,6 +49,14 @@ groups:
           severity: warning
         annotations:
           summary: "Items of the queue {{ $labels.path }} keep failing"
+      - alert: ZooKeeperQueueHasFailedJobs
+        # It lasts until the jobs are retried or removed. Cancelled jobs count too.
+        expr: max by (job, path) (zookeeper_queue_jobs{state="failed"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The queue {{ $labels.path }} has had failed jobs for 15 minutes"
       - alert: ZooKeeperClientDisconnected
         expr: zookeeper_client_disconnected > 0
         for: 2m

@@ -76,6 +76,8 @@ export interface QueueDepthMessage extends RecipeMessage {
   readonly depth: number | undefined;
   /** When the oldest waiting item was stored, by the servers' clock. Undefined if none waits. */
   readonly oldestAt?: Date | undefined;
+  /** How many jobs are in these states. Only a `JobQueue` has them. */
+  readonly jobs?: { readonly failed: number; readonly delayed: number; readonly dependent: number } | undefined;
 }
 
 /** The message of `zookeeper:shards`. */

@@ -99,6 +99,12 @@ export const METRICS = {
     unit: 's',
     aggregation: 'max',
   },
+  queueJobs: {
+    name: 'zookeeper.queue.jobs',
+    help: 'Jobs that are failed, delayed or dependent.',
+    labels: ['path', 'state'],
+    aggregation: 'max',
+  },
   shardKeys: {
     name: 'zookeeper.shards.keys',
     help: 'Keys that this process owns, or should own and does not.',

@@ -132,20 +132,26 @@ function measureOwnership({ counter, histogram, gauge }: Instruments, labelOf: P
  */
 const measurementKeptSeconds = (depth: number): number => 60 + (2 * depth) / 1000;
 
-interface Measurement extends Pick<QueueDepthMessage, 'oldestAt'> {
+interface Measurement extends Pick<QueueDepthMessage, 'oldestAt' | 'jobs'> {
   readonly depth: number;
   readonly at: number;
 }
+
+/** `waiting` is the queue's depth. */
+const MEASURED_JOB_STATES = ['failed', 'delayed', 'dependent'] as const;
 
 function measureQueues({ histogram, gauge }: Instruments, labelOf: PathLabel): Subscribers {
   const queues = new Map<string, Measurement>();
   const starts = new WeakMap<object, number>();
   const items = histogram(METRICS.queueItems);
-  const ofQueues = (toValue: (queue: Measurement) => number) => () =>
+  const ofQueues = (toValue: (queue: Measurement) => number | undefined) => () =>
     maxByLabel(
       [...queues]
         .filter(([, { depth, at }]) => now() - at <= measurementKeptSeconds(depth))
-        .map(([path, queue]) => [labelOf('queue', path), toValue(queue)]),
+        .flatMap(([path, queue]): LabelledValue[] => {
+          const value = toValue(queue);
+          return value === undefined ? [] : [[labelOf('queue', path), value]];
+        }),
     );
   gauge(
     METRICS.queueDepth,
@@ -155,10 +161,15 @@ function measureQueues({ histogram, gauge }: Instruments, labelOf: PathLabel): S
     METRICS.oldestItem,
     ofQueues(({ oldestAt }) => (oldestAt === undefined ? 0 : (Date.now() - oldestAt.getTime()) / 1000)),
   );
+  gauge(METRICS.queueJobs, () =>
+    MEASURED_JOB_STATES.flatMap((state) =>
+      ofQueues(({ jobs }) => jobs?.[state])().map(([labels, count]) => [{ ...labels, state }, count] as const),
+    ),
+  );
   return {
-    'zookeeper:queue-depth': ({ path, depth, oldestAt }) => {
+    'zookeeper:queue-depth': ({ path, depth, oldestAt, jobs }) => {
       if (depth === undefined) queues.delete(path);
-      else queues.set(path, { depth, oldestAt, at: now() });
+      else queues.set(path, { depth, oldestAt, jobs, at: now() });
     },
     'zookeeper:queue-item:start': (message) => starts.set(message, now()),
     'zookeeper:queue-item:end': (message) => {

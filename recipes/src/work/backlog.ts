@@ -5,7 +5,7 @@
 
 import type { CuratorFramework, Timer } from 'zookeeper-client-ts';
 import { getOrCreate, inBackground, internalsOf, startOwnTimer } from 'zookeeper-client-ts/internal';
-import { isQueueDepthWanted, publishQueueDepth } from '../telemetry/diagnostics.ts';
+import { isQueueDepthWanted, publishQueueDepth, type QueueDepthMessage } from '../telemetry/diagnostics.ts';
 
 /** The items that wait in a queue, for health checks. */
 export interface QueueBacklog {
@@ -15,10 +15,13 @@ export interface QueueBacklog {
   readonly oldestAt: Date | undefined;
 }
 
+/** What the metrics get of a queue. */
+export type MeasuredBacklog = QueueBacklog & Pick<QueueDepthMessage, 'jobs'>;
+
 interface MeasuredQueue {
   readonly recipe: string;
   readonly path: string;
-  readonly read: () => Promise<QueueBacklog>;
+  readonly read: () => Promise<MeasuredBacklog>;
   readonly hasConsumers: () => boolean;
 }
 
@@ -68,8 +71,9 @@ export class BacklogGauge {
   async measure(): Promise<QueueBacklog> {
     const backlog = await this.#queue.read();
     const { recipe, path } = this.#queue;
+    const { waiting: depth, oldestAt, jobs } = backlog;
     if (this.#stopListening !== undefined)
-      publishQueueDepth(() => ({ recipe, path, depth: backlog.waiting, oldestAt: backlog.oldestAt }));
+      publishQueueDepth(() => ({ recipe, path, depth, oldestAt, ...(jobs && { jobs }) }));
     return backlog;
   }
 

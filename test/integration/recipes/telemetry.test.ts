@@ -13,6 +13,7 @@ import {
   DistributedQueue,
   InterProcessMutex,
   InterProcessSemaphoreV2,
+  JobQueue,
   json,
   LeaderLatch,
   shards,
@@ -61,12 +62,13 @@ function useEverything(name: string): () => void {
   const publish = (to: string, message: object) => channel(to).publish(message);
   const path = `/${name}`;
   const client = Symbol(name);
+  const jobs = { failed: 1, delayed: 2, dependent: 3 };
   const error = Object.assign(new Error('cancelled'), { code: name });
   publish('tracing:zookeeper:request:asyncEnd', { operation: 'getData', error, latencyMs: 1 });
   publish('zookeeper:connection-state', { state: 'LOST' });
   publish('zookeeper:retry', {});
   publish('zookeeper:client', { client, status: 'disconnected' });
-  publish('zookeeper:queue-depth', { path, depth: 10, oldestAt: new Date(0) });
+  publish('zookeeper:queue-depth', { path, depth: 10, oldestAt: new Date(0), jobs });
   publish('zookeeper:shards', { path, instance: client, event: 'failed', assigned: 2, owned: 1 });
   const item = { path };
   for (const end of ['start', 'end']) publish(`zookeeper:queue-item:${end}`, item);
@@ -301,6 +303,31 @@ it('shards count their keys and runs, with no label for a key', async () => {
   ]);
 });
 
+it('a job queue shows its failed, delayed and dependent jobs in both adapters, until it is closed', async () => {
+  await using server = await TestingServer.start();
+  await using client = await connect(server.connectString);
+  await using producer = new JobQueue(client, '/jobs');
+  await producer.cancel((await producer.add(0)).id);
+  // The last one is due, and so waiting.
+  const inputs = await producer.addBulk([3_600_000, 3_600_000, 1].map((delayMs) => ({ data: 0, delayMs })));
+  await producer.addBulk([1, 2, 3].map((data) => ({ data, after: inputs })));
+  await expect.poll(() => producer.counts()).toMatchObject({ waiting: 1, dependent: 3 });
+
+  const { series } = withMetrics();
+  const { meterProvider, points } = withMeter();
+  onTestFinished(collectIntoMeter({ meterProvider }));
+  await producer.add(0);
+  const counts = Object.entries({ failed: 1, delayed: 2, dependent: 3 });
+  await expect
+    .poll(() => series('zookeeper_queue_jobs'))
+    .toEqual(counts.map(([state, count]) => `{path="/jobs",state="${state}"} ${count}`));
+  expect(await points('zookeeper.queue.jobs')).toMatchObject(
+    counts.map(([state, value]) => ({ attributes: { 'zookeeper.path': '/jobs', 'zookeeper.state': state }, value })),
+  );
+  await producer.close();
+  expect(await series('zookeeper_queue_jobs')).toEqual([]);
+});
+
 it('a queue shows its depth, and an item that fails', async () => {
   const { series } = withMetrics();
   const spans = withSpans();
@@ -310,6 +337,7 @@ it('a queue shows its depth, and an item that fails', async () => {
   await Promise.all([queue.put('a'), queue.put('b')]);
   await queue.backlog();
   await expect.poll(() => series('zookeeper_queue_depth')).toEqual(['{path="/jobs"} 2']);
+  expect(await series('zookeeper_queue_jobs')).toEqual([]);
   queue.on('error', () => undefined);
   queue.onMessage(vi.fn().mockRejectedValueOnce(new TypeError('odd')));
   await expect.poll(() => spans('process /jobs')).toHaveLength(3);

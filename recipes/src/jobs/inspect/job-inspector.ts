@@ -1,7 +1,7 @@
 /** Reads a job queue for a program. It writes nothing, so a queue that does not exist is simply empty. */
 
 import { Reader } from '../../requests/reader.ts';
-import type { QueueBacklog } from '../../work/backlog.ts';
+import type { MeasuredBacklog } from '../../work/backlog.ts';
 import { readUnfinished } from '../graph/read-inputs.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { type Ended, Expiry, LINGER_MS } from '../store/keep.ts';
@@ -68,17 +68,22 @@ export class JobInspector<T, Result, Data> {
   }
 
   /** For the metrics. In a long queue the oldest job is that of the first partitions, which are as old as the others. */
-  async backlog(): Promise<QueueBacklog> {
+  async backlog(): Promise<MeasuredBacklog> {
     // The metrics ask every few seconds, and a sync can stall a server of Apache 3.9.0 to 3.9.3.
     const survey = await this.#surveyor.read(COUNTED, undefined, { mayLag: true });
-    if (survey === undefined) return { waiting: 0, oldestAt: undefined };
+    if (survey === undefined) return { waiting: 0, oldestAt: undefined, jobs: { failed: 0, delayed: 0, dependent: 0 } };
     const { reader, layout } = survey;
-    const { waiting } = countTickets(survey);
+    const { waiting, delayed, dependent } = countTickets(survey);
     const due = await dueIn(survey);
     const filled = waiting === 0 ? [] : await filledFolders(reader, layout.foldersOf('waiting'));
     const names = await listAll(reader, firstToList(filled));
     const oldest = names.reduce((at, name) => Math.min(at, readTicket(name)?.dueAt ?? at), due.firstAt);
-    return { waiting: waiting + due.count, oldestAt: Number.isFinite(oldest) ? new Date(oldest) : undefined };
+    return {
+      waiting: waiting + due.count,
+      oldestAt: Number.isFinite(oldest) ? new Date(oldest) : undefined,
+      // Failed jobs past their age count until a worker deletes them. Leaving them out would take a list.
+      jobs: { failed: sizeIn(survey, 'failed'), delayed: delayed - due.count, dependent },
+    };
   }
 
   async job(id: string, signal: AbortSignal): Promise<JobInfo<T, Result, Data> | undefined> {
