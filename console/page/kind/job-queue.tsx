@@ -1,7 +1,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { JOB_STATES, type JobState } from '../../src/api.ts';
 import type { Job, JobQueueContents, JobQueueDetails, StoredSchedule } from '../../src/kind/job-queue.ts';
-import { burstNote, capitalized, counted, span } from '../../src/wording.ts';
+import { burstNote, capitalized, counted, shownPath, span } from '../../src/wording.ts';
 import { date, duration, joined, number } from '../format.ts';
 import { type CardProps, hasTrouble, type Look } from '../look.ts';
 import { ActionDialog, type Offer, type OnOffer } from '../part/action-dialog.tsx';
@@ -13,8 +13,15 @@ import { go, hrefTo } from '../route.ts';
 import type { ViewProps } from '../view/view.ts';
 
 /** The page opens with the first of these that has jobs. */
-const BY_INTEREST: readonly JobState[] = ['failed', 'running', 'waiting', 'delayed', 'done'];
-const TONES = { waiting: 'slate', delayed: 'violet', dependent: 'violet', running: 'blue', failed: 'error', done: 'good' };
+const BY_INTEREST: readonly JobState[] = ['failed', 'running', 'waiting', 'dependent', 'delayed', 'done'];
+const TONES = {
+  waiting: 'slate',
+  delayed: 'violet',
+  dependent: 'violet',
+  running: 'blue',
+  failed: 'error',
+  done: 'good',
+};
 
 export const look: Look<JobQueueDetails> = {
   singular: 'job queue',
@@ -109,7 +116,9 @@ function Jobs(props: ViewProps & CardProps<JobQueueDetails>) {
         rowsOf={({ jobs, workers, schedules }) =>
           workers?.map((worker) => <WorkerRow key={worker.id} {...{ worker, now }} />) ??
           schedules?.map((schedule) => <ScheduleRow key={schedule.jobId} {...{ schedule, now }} />) ??
-          jobs.map((job) => <Row key={job.id} {...{ job, now, isAlone, onOffer }} showsState={!isWholeList} />)
+          jobs.map((job) => (
+            <Row key={job.id} {...{ job, now, isAlone, onOffer }} path={recipe.path} showsState={!isWholeList} />
+          ))
         }
       >
         <Choices
@@ -197,12 +206,14 @@ function ScheduleRow({
 
 function Row({
   job,
+  path,
   now,
   isAlone,
   showsState,
   onOffer,
 }: {
   job: Job;
+  path: string;
   now: number;
   isAlone: boolean;
   showsState: boolean;
@@ -217,6 +228,8 @@ function Row({
     key,
     addedAt,
     dueAt,
+    expiresAt,
+    waitsFor,
     startedAt,
     finishedAt,
     durationMs,
@@ -257,6 +270,7 @@ function Row({
       <td class="payloads">
         {data ? <PayloadText payload={data} more={more} /> : <small>The queue has not kept the data.</small>}
         <Trace trace={trace} />
+        {waitsFor && <Inputs {...{ waitsFor, path, more }} />}
         {progress && <PayloadText label="Progress" payload={progress} more={more} />}
         {result && <PayloadText label="Result" payload={result} more={more} />}
         {error && (
@@ -275,8 +289,11 @@ function Row({
           label="Due"
           at={state === 'delayed' || dueAt - addedAt > 1000 ? dueAt : undefined}
           now={now}
-          isPlanned={state === 'delayed' || state === 'waiting'}
+          isPlanned={state !== 'running' && finishedAt === undefined}
         />
+        {expiresAt !== undefined && startedAt === undefined && finishedAt === undefined && (
+          <Moment label={expiresAt > now ? 'Expires' : 'Expired'} at={expiresAt} now={now} isPlanned />
+        )}
         {state === 'running' && startedAt !== undefined && (
           <Time label="Running for" text={duration(now - startedAt)} />
         )}
@@ -293,6 +310,39 @@ function Row({
         </td>
       )}
     </tr>
+  );
+}
+
+interface InputsProps {
+  readonly waitsFor: NonNullable<Job['waitsFor']>;
+  /** Of the job's own queue. */
+  readonly path: string;
+  /** In a list, the link to the job's own page, which shows more. */
+  readonly more: string | undefined;
+}
+
+function Inputs({ waitsFor: { first, count }, path, more }: InputsProps) {
+  const rest = `and ${number(count - first.length)} more`;
+  return (
+    <div class="payload">
+      <small>Waits for {counted(count, 'job')}</small>
+      <ul class="inputs" aria-label="Inputs that are not done">
+        {first.map(({ queue, id }, at) => (
+          // A job may name an input twice.
+          <li key={at}>
+            <a class="path" href={hrefTo({ view: 'recipe', path: queue, id })}>
+              <bdi>{id}</bdi>
+            </a>{' '}
+            {queue !== path && (
+              <small>
+                in <bdi>{shownPath(queue)}</bdi>
+              </small>
+            )}
+          </li>
+        ))}
+      </ul>
+      {count > first.length && <small>{more === undefined ? rest : <a href={more}>{rest}</a>}</small>}
+    </div>
   );
 }
 

@@ -1,7 +1,7 @@
 /** The jobs that a search has found, grouped by state and error. It keeps no data, and few messages. */
 import { createHash } from 'node:crypto';
 import type { JobInfo } from 'zookeeper-recipes-ts';
-import type { JobGroup, JobState } from '../api.ts';
+import { JOB_STATES, type JobGroup, type JobState } from '../api.ts';
 import { errorPatternOf, isCancelled } from './error-pattern.ts';
 
 export interface FoundJob {
@@ -99,7 +99,8 @@ export class FoundJobs {
       const pattern = shown.get(job.errorHash);
       enter(job, pattern === undefined ? OTHER_ERRORS : job.errorHash, pattern ?? 'Other errors');
     }
-    const order = ['waiting', 'delayed', 'running', 'done', 'failed', ...shown.keys(), OTHER_ERRORS];
+    // The groups of errors follow that of all failed jobs.
+    const order = [...JOB_STATES.filter((state) => state !== 'failed'), 'failed', ...shown.keys(), OTHER_ERRORS];
     return order.flatMap((key) => groups.get(key) ?? []);
   }
 }

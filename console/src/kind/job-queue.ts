@@ -56,6 +56,9 @@ export interface Job {
   readonly key: string | undefined;
   readonly addedAt: number;
   readonly dueAt: number;
+  readonly expiresAt: number | undefined;
+  /** The first of its inputs that are not done, and the number of all those. */
+  readonly waitsFor: { readonly first: NonNullable<JobInfo<unknown>['waitsFor']>; readonly count: number } | undefined;
   readonly startedAt: number | undefined;
   readonly finishedAt: number | undefined;
   readonly durationMs: number | undefined;
@@ -109,6 +112,8 @@ const PER_MS = { names: 20, bytes: 1000 };
 /** The highest offset that `getJobs` takes. */
 const OFFSET_MAX = 100_000;
 const SCHEDULES_PAUSE_MS = 5000;
+/** A job can have 10,000. */
+const INPUTS_SHOWN_MAX = { list: 3, entry: 100 };
 
 async function readContents(
   source: Source<JobQueueDetails>,
@@ -117,7 +122,7 @@ async function readContents(
 ): Promise<Reading<JobQueueContents>> {
   if (query.id === '' && query.group !== undefined) {
     const { total, jobs } = await readGroup(source, query.group, query.from);
-    return { value: { total, jobs: jobs.map((job) => toJob(job, display)) }, pauseMs: sizeOf(jobs) / PER_MS.bytes };
+    return { value: { total, jobs: jobs.map((job) => toJob(job, query, display)) }, pauseMs: costMsOf(jobs) };
   }
   if (query.id === '' && query.state === 'workers') return { value: workersOf(source, query) };
   return await (query.id === '' && query.state === 'schedules' ? readSchedules : readJobs)(source, query, display);
@@ -159,17 +164,24 @@ function readJobs(
     const page = { offset: query.from, limit: CONTENTS_PAGE_SIZE, signal };
     const jobs = found ? [found] : query.id === '' && state !== undefined ? await queue.getJobs(state, page) : [];
     return {
-      value: { total: Math.min(listed, OFFSET_MAX + CONTENTS_PAGE_SIZE), jobs: jobs.map((job) => toJob(job, display)) },
-      pauseMs: listed / PER_MS.names + sizeOf(jobs) / PER_MS.bytes,
+      value: {
+        total: Math.min(listed, OFFSET_MAX + CONTENTS_PAGE_SIZE),
+        jobs: jobs.map((job) => toJob(job, query, display)),
+      },
+      pauseMs: listed / PER_MS.names + costMsOf(jobs),
     };
   });
 }
 
-const sizeOf = (jobs: readonly JobInfo<Uint8Array>[]): number =>
-  jobs.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
+const costMsOf = (jobs: readonly JobInfo<Uint8Array>[]): number =>
+  jobs.reduce(
+    (ms, { data, waitsFor }) => ms + (data?.length ?? 0) / PER_MS.bytes + (waitsFor?.length ?? 0) / PER_MS.names,
+    0,
+  );
 
-function toJob(job: JobInfo<Uint8Array>, display: Display): Job {
-  const { id, state, priority, key, attempts, crashes, worker, error, result, progress, durationMs } = job;
+function toJob(job: JobInfo<Uint8Array>, query: ContentsQuery, display: Display): Job {
+  const { id, state, priority, key, attempts, crashes, worker, error, result, progress, durationMs, waitsFor } = job;
+  const inputsMax = INPUTS_SHOWN_MAX[query.id === '' ? 'list' : 'entry'];
   const toJson = (value: unknown) =>
     value === undefined ? undefined : display.bytes(Buffer.from(JSON.stringify(value)));
   const { payload, trace } = job.data === undefined ? {} : unwrapTrace(job.data);
@@ -182,6 +194,8 @@ function toJob(job: JobInfo<Uint8Array>, display: Display): Job {
     key: key && toLabel(key),
     addedAt: job.addedAt.getTime(),
     dueAt: job.dueAt.getTime(),
+    expiresAt: job.expiresAt?.getTime(),
+    waitsFor: waitsFor?.length ? { first: waitsFor.slice(0, inputsMax), count: waitsFor.length } : undefined,
     startedAt: job.startedAt?.getTime(),
     progress: toJson(progress),
     schedule: job.schedule && toLabel(job.schedule.name),
@@ -201,13 +215,18 @@ interface JobAction {
   run(queue: Queue, id: string): Promise<boolean>;
 }
 
+const FAILS_OTHERS = 'Any job that waits for it fails.';
+
 const JOB_ACTIONS = new Map<string, JobAction>([
   [
     'retry',
     {
       from: ['failed'],
       outcome: 'retried',
-      effectOn: ({ id }) => `The failed job “${id}” runs again, with all its attempts. Its error is forgotten.`,
+      effectOn: ({ id, error }) =>
+        error?.code === 'INPUT_FAILED'
+          ? `The failed job “${id}” waits for its inputs again. Retry its failed inputs first, or it fails at once.`
+          : `The failed job “${id}” runs again, with all its attempts. Its error is forgotten.`,
       run: (queue, id) => queue.retry(id, WRITE_LIMIT),
     },
   ],
@@ -223,22 +242,22 @@ const JOB_ACTIONS = new Map<string, JobAction>([
   [
     'cancel',
     {
-      from: ['waiting', 'delayed', 'running'],
+      from: ['waiting', 'delayed', 'dependent', 'running'],
       outcome: 'cancelled',
       effectOn: ({ id, state }) =>
         state === 'running'
-          ? `The signal of the job “${id}” fires. When its handler has ended, it counts as failed, and is not tried again.`
-          : `The job “${id}” does not run, and counts as failed. You can retry it later.`,
+          ? `The signal of the job “${id}” fires. When its handler has ended, it counts as failed, and is not tried again. ${FAILS_OTHERS}`
+          : `The job “${id}” does not run, and counts as failed. You can retry it later. ${FAILS_OTHERS}`,
       run: (queue, id) => queue.cancel(id, WRITE_LIMIT),
     },
   ],
   [
     'remove',
     {
-      from: ['waiting', 'delayed', 'failed', 'done'],
+      from: ['waiting', 'delayed', 'dependent', 'failed', 'done'],
       outcome: 'removed',
       effectOn: ({ id, state, finishedAt }) =>
-        `This removes the ${state} job “${id}”. ${finishedAt ? 'Its outcome is lost, and its id can be added again.' : 'It never runs.'}`,
+        `This removes the ${state} job “${id}”. ${finishedAt ? 'Its outcome is lost, and its id can be added again.' : `It never runs. ${FAILS_OTHERS}`}`,
       run: (queue, id) => queue.remove(id, WRITE_LIMIT),
     },
   ],

@@ -49,6 +49,7 @@ export function planForGroup(
       isRetry
         ? `This runs ${which} of ${path} again, with all attempts. The errors are forgotten. Cancelled jobs stay.`
         : `This removes ${which} from ${path}. ${hasEnded ? 'Their outcomes are lost.' : 'They never run. The next job of a stored schedule stays.'}`,
+      !hasEnded && 'Any job that waits for one of them fails.',
       text !== undefined && `They contain “${text}”.`,
       error !== undefined && `Their group is “${error}”.`,
       progress === 'stopped' && 'The search was stopped, so the queue may have more such jobs.',

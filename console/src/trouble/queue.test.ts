@@ -34,3 +34,8 @@ it('a job that is counted as waiting, but is not listed or not due, needs no wor
   expect(await levelsAt(HOUR, {}, [])).toEqual([]);
   expect(await levelsAt(-HOUR, {})).toEqual([]);
 });
+
+it('a job behind its key needs a worker only when its inputs are done', async () => {
+  expect(await levelsAt(HOUR, {}, [{ ...DUE, waitsFor: [{ queue: '/pages', id: 'b' }] }])).toEqual([]);
+  expect(await levelsAt(HOUR, {}, [{ ...DUE, waitsFor: [] }])).toEqual(['error']);
+});

@@ -30,7 +30,7 @@ export interface JobSample {
   readonly lastFailedAt: number | undefined;
   /** Without workers: since when jobs could have started, and none has ended. */
   readonly stalledSince: number | undefined;
-  /** Without workers: when one is needed, if the list has all waiting jobs. A job behind its key may not be due yet. */
+  /** Without workers: when one is needed, if the list has all waiting jobs. A job behind its key may not be due yet, or may lack inputs. */
   readonly firstDueAt?: number | undefined;
   /** It serves a later read with the same key, up to this time of the reader's own clock. */
   readonly validity: { readonly key: string; readonly until: number };
@@ -110,7 +110,8 @@ async function readSample(queue: Queue, figures: Figures, signal: AbortSignal): 
     if (counts[state] === 0 || limit === 0) return [];
     const jobs = await queue.getJobs(state, { limit, signal });
     const size = jobs.reduce((sum, { data }) => sum + (data instanceof Uint8Array ? data.length : 0), 0);
-    costMs += counts[state] * VALID_MS.perName + size * VALID_MS.perByte;
+    const names = jobs.reduce((sum, { waitsFor }) => sum + (waitsFor?.length ?? 0), counts[state]);
+    costMs += names * VALID_MS.perName + size * VALID_MS.perByte;
     return jobs;
   };
   const isStalled = isUnattended(figures);
@@ -127,7 +128,10 @@ async function readSample(queue: Queue, figures: Figures, signal: AbortSignal): 
   const mayBeSlow = running.some(({ startedAt }) => Math.abs(Date.now() - startedAt) > LONG_MS_MIN / 2);
   const done = await list('done', mayBeSlow ? SAMPLED.done : Number(isStalled));
   const faults = failed.filter((job) => !isCancelled(job));
-  const dueTimes = waiting.map(({ dueAt }) => dueAt.getTime()).sort((a, b) => a - b);
+  const dueTimes = waiting
+    .filter(({ waitsFor }) => !waitsFor?.length)
+    .map(({ dueAt }) => dueAt.getTime())
+    .sort((a, b) => a - b);
   const hasAll = listsWaiting && waiting.length < SAMPLED.waiting && counts.running === 0;
   const signsOfLife = [
     ...[...done, ...faults].flatMap(({ finishedAt }) => finishedAt?.getTime() ?? []),

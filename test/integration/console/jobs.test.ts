@@ -61,7 +61,7 @@ describe.skipIf(hasNoBrowser)('the page of a job queue', () => {
     const page = await openPage(url);
     const [main, rows] = [page.locator('main'), page.locator('.entries tbody tr')];
     const openTab = (name: string) => page.locator('.choices').getByRole('link', { name }).click();
-    await shows(card(page, PATH), 'Job queue Waiting 30 Delayed 2 Running 0 Failed 3 Done 2');
+    await shows(card(page, PATH), 'Job queue Waiting 30 Delayed 2 Dependent 0 Running 0 Failed 3 Done 2');
     await shows(page.locator('.choices'), /^All 1 Job queues 1$/);
     await page.getByRole('link', { name: PATH }).click();
     await shows(
@@ -100,7 +100,7 @@ describe.skipIf(hasNoBrowser)('the page of a job queue', () => {
     queue.work(() => finished);
     await shows(rows, /^news-\d+ Attempt 1 Worker \S+:\d+ /);
     finish();
-    await shows(page.locator('.choices'), 'Waiting 0 Delayed 2 Running 0 Failed 3 Done 32');
+    await shows(page.locator('.choices'), 'Waiting 0 Delayed 2 Dependent 0 Running 0 Failed 3 Done 32');
   });
 
   it('retries, runs, removes, pauses and resumes, each after a confirmation and with a line in the history', async () => {
@@ -168,6 +168,51 @@ describe.skipIf(hasNoBrowser)('the page of a job queue', () => {
       'Job “welcome-ann” removed',
     ])
       await shows(main, `${text} in the console ${PATH} a local user`);
+  });
+
+  it('links a dependent job to its inputs, shows when it expires, and cancels, finds and removes such jobs', async () => {
+    const { client, url } = await startAll({ allowsWrites: true });
+    const [pages, books] = [kept(new JobQueue(client, '/pages')), kept(new JobQueue(client, '/books'))];
+    const ids = [`${MARKUP} & ü/#?`, 'page-1', 'page-2', 'page-3', 'page-4'];
+    const after = await pages.addBulk(ids.map((id) => ({ id, data: 1 })));
+    await books.add(1, { id: 'book', after, expiresAt: new Date(Date.now() + 3_600_000) });
+    await books.add(1, { id: 'shelf', after: ['book'], delayMs: 7_200_000 });
+    await books.add(1, { id: 'poster', after: after.slice(1, 2) });
+    const page = await openPage(`${url}#/recipe?path=/books`, { reducedMotion: 'reduce' });
+    const [rows, dialog, tabs] = [page.locator('.entries tbody tr'), page.locator('dialog'), page.locator('.choices')];
+    const confirm = async (effect: string, verb: string) => {
+      await shows(dialog, effect);
+      await press(dialog, verb);
+      await dialog.waitFor({ state: 'detached' });
+    };
+    await shows(tabs, 'Dependent 3');
+    await shows(rows, `book 1 Waits for five jobs ${ids[0]} in /pages page-1 in /pages page-2 in /pages and 2 more`);
+    await shows(rows, /Expires in 59 min.* shelf 1 Waits for one job book Due in 1 h 59 min/);
+    expect(await page.locator('main img').count()).toBe(0);
+    await checkAccessibility(page, 'dependent-jobs');
+    await page.getByRole('link', { name: 'and 2 more' }).click();
+    await shows(rows, /^book dependent .* page-4 in \/pages Expires/);
+    await rows.getByRole('link', { name: 'onerror' }).click();
+    await shows(rows, `${ids[0]} waiting`);
+
+    await visit(page, 'recipe?path=/books&state=dependent');
+    await shows(rows, /^book 1 /);
+    await press(rows.first(), 'Cancel job');
+    await confirm('Any job that waits for it fails.', 'Cancel job');
+    await shows(tabs, 'Dependent 1 Running 0 Failed 2');
+    await visit(page, 'recipe?path=/books&id=shelf');
+    await shows(rows, 'the job book of /books, was cancelled');
+    await press(rows, 'Retry');
+    await shows(dialog, 'Retry its failed inputs first');
+    await press(dialog, 'Cancel');
+
+    await visit(page, 'recipe?path=/books&state=dependent');
+    await page.getByRole('textbox').fill('poster');
+    await press(page, 'Search');
+    await shows(page.locator('.job-groups'), '1 All dependent matches');
+    await press(page.locator('.job-groups'), 'Remove');
+    await confirm('This removes one dependent job', 'Remove');
+    expect(await books.counts()).toMatchObject({ dependent: 0, failed: 2 });
   });
 });
 
@@ -274,6 +319,33 @@ describe('the console', () => {
     expect((await poll(0))?.selected?.contents?.pauseMs).toBeGreaterThanOrEqual(50_000);
     await expect.poll(() => poll(1).then(() => getJobs.mock.calls.length)).toBe(2);
     expect(await zxid()).toBe(before + 1n);
+  });
+
+  it('sends only the first of 10,000 inputs, reads such jobs less often, and removes one', async () => {
+    const { client, url } = await startAll({ allowsWrites: true });
+    const queue = kept(new JobQueue(client, PATH));
+    const after = await queue.addBulk(Array.from({ length: 10_000 }, (_, data) => ({ data })));
+    await queue.add(0, { id: 'sum', after });
+    const caller = await connected(url);
+    for (const [id, length] of Object.entries({ '': 3, sum: 100 })) {
+      const first = after.slice(0, length).map(({ id }) => ({ queue: PATH, id }));
+      await expect
+        .poll(
+          async () => (await caller.poll({ selected: PATH, contents: { state: 'dependent', id, from: 0 } }))?.selected,
+        )
+        .toMatchObject({
+          contents: {
+            pauseMs: expect.toSatisfy((ms) => ms >= 500),
+            value: { jobs: [{ id: 'sum', waitsFor: { first, count: 10_000 } }] },
+          },
+        });
+    }
+    const edit = { kind: 'create', path: `${PATH}/layout-3/gates/x`, base64: '' };
+    expect((await caller.call('plan', { edit })).effects).toContainEqual(
+      expect.stringContaining('this is a job queue'),
+    );
+    await caller.write(action('remove', 'sum', 'dependent'));
+    expect(await queue.getJob('sum')).toBeUndefined();
   });
 
   it('enters a job queue neither in a search nor for an open folder, and warns of an edit inside it', async () => {
