@@ -27,7 +27,7 @@ export const recipeCommands: Commands = {
     words: { min: 0, max: Number.POSITIVE_INFINITY },
     notes: [
       ...linesOf(JOBS_SYNTAX),
-      'state: waiting, delayed, running, failed or done; time: 500ms, 90s, 10m, 12h or 7d',
+      'state: waiting, delayed, dependent, running, failed or done; time: 500ms, 90s, 10m, 12h or 7d',
       'text: a part of the id, key, data or error. Without a path, jobs lists all queues',
     ],
     run: async (typed, access) => (await import('./jobs.ts')).runJobs(typed, access),

@@ -1,7 +1,15 @@
 /** Queues, jobs and stored schedules, as text and as JSON. */
 import { isUtf8 } from 'node:buffer';
 import { describeFailure, readFailure } from 'zookeeper-client-ts/internal';
-import { burstNote, counted, type QueueFacts, span, troublesOfQueue, unwrapTrace } from 'zookeeper-console-ts/internal';
+import {
+  burstNote,
+  counted,
+  JOB_STATES,
+  type QueueFacts,
+  span,
+  troublesOfQueue,
+  unwrapTrace,
+} from 'zookeeper-console-ts/internal';
 import type { JobInfo, JobLimits, ScheduleInfo } from 'zookeeper-recipes-ts';
 import type { Answer } from '../commands/command.ts';
 import { fields, paragraphs, spanText, table, timeText, timingText, troubleLines } from './text.ts';
@@ -9,9 +17,8 @@ import { fields, paragraphs, spanText, table, timeText, timingText, troubleLines
 export function statusAnswer(path: string, facts: QueueFacts, limits: JobLimits): Answer {
   const { counts, isPaused, workers } = facts;
   const troubles = troublesOfQueue(facts, Date.now());
-  const { waiting, delayed, running, failed, done } = counts;
   const summary = fields({
-    ...{ waiting, delayed, running, failed, done },
+    ...Object.fromEntries(JOB_STATES.map((state) => [state, counts[state]])),
     paused: isPaused ? 'yes' : 'no',
     workers: workers.length,
     limits: limitsText(limits),
@@ -41,15 +48,49 @@ export function listAnswer(path: string, found: readonly JobInfo<Uint8Array>[]):
     job.id,
     timeText(job.addedAt),
     job.state === 'delayed' ? timeText(job.dueAt) : undefined,
+    timeText(job.expiresAt),
     timeText(job.startedAt),
     spanText(job.durationMs),
     job.attempts,
     job.worker,
     jsonText(job.progress),
+    inputsText(path, job.waitsFor),
     job.error && describeFailure(job.error),
   ]);
-  const head = ['ID', 'ADDED', 'DUE', 'STARTED', 'DURATION', 'ATTEMPTS', 'WORKER', 'PROGRESS', 'ERROR'];
+  const head = [
+    'ID',
+    'ADDED',
+    'DUE',
+    'EXPIRES',
+    'STARTED',
+    'DURATION',
+    'ATTEMPTS',
+    'WORKER',
+    'PROGRESS',
+    'WAITS FOR',
+    'ERROR',
+  ];
   return { out: table(head, rows), json: { path, jobs } };
+}
+
+type Inputs = JobInfo<unknown>['waitsFor'];
+
+/** The first input, and the number of the others. */
+function inputsText(path: string, inputs: Inputs = []): string | undefined {
+  const [first] = inputs;
+  if (first === undefined) return undefined;
+  const name = first.queue === path ? first.id : `${first.id} in ${first.queue}`;
+  return inputs.length > 1 ? `${name} and ${(inputs.length - 1).toLocaleString('en')} more` : name;
+}
+
+/** A job can have 10,000. */
+const INPUTS_SHOWN_MAX = 100;
+
+function inputLines(inputs: Inputs = []): string[] {
+  const rows = inputs.slice(0, INPUTS_SHOWN_MAX).map(({ id, queue }) => [id, queue]);
+  const rest = inputs.length - rows.length;
+  const note = rest > 0 ? [`and ${rest.toLocaleString('en')} more. For all, pass --json`] : [];
+  return [...table(['WAITS FOR', 'QUEUE'], rows), ...note];
 }
 
 const DATA_SHOWN_MAX = 80;
@@ -78,6 +119,7 @@ export function jobAnswer(path: string, found: JobInfo<Uint8Array>): Answer {
     schedule: job.schedule?.name,
     added: timeText(job.addedAt),
     due: timeText(job.dueAt),
+    expires: timeText(job.expiresAt),
     started: timeText(job.startedAt),
     finished: timeText(job.finishedAt),
     duration: spanText(job.durationMs),
@@ -97,7 +139,7 @@ export function jobAnswer(path: string, found: JobInfo<Uint8Array>): Answer {
       ]
     : [];
   const value = found.data === undefined ? new Uint8Array() : unwrapTrace(found.data).payload;
-  return { out: [...summary, ...stack], value, json: { path, job } };
+  return { out: paragraphs([...summary, ...stack], inputLines(job.waitsFor)), value, json: { path, job } };
 }
 
 export function schedulesAnswer(path: string, found: readonly ScheduleInfo<Uint8Array>[]): Answer {
@@ -106,11 +148,22 @@ export function schedulesAnswer(path: string, found: readonly ScheduleInfo<Uint8
   return { out: table(['NAME', 'TIMING', 'NEXT', 'JOB'], rows), json: { path, schedules } };
 }
 
-const toJson = ({ data, addedAt, dueAt, startedAt, finishedAt, schedule, error, ...rest }: JobInfo<Uint8Array>) => ({
+const toJson = ({
+  data,
+  addedAt,
+  dueAt,
+  expiresAt,
+  startedAt,
+  finishedAt,
+  schedule,
+  error,
+  ...rest
+}: JobInfo<Uint8Array>) => ({
   ...rest,
   ...dataOf(data),
   addedAt: addedAt.getTime(),
   dueAt: dueAt.getTime(),
+  expiresAt: expiresAt?.getTime(),
   startedAt: startedAt?.getTime(),
   finishedAt: finishedAt?.getTime(),
   schedule: schedule && { name: schedule.name, tick: schedule.tick.getTime() },

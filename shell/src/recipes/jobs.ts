@@ -122,7 +122,7 @@ async function toAction(call: Call<Exclude<Name, 'queues'>>, access: ClientAcces
           countAnswer(path, 'Retried', await queue.retryAll('failed', options)),
         );
     case 'clean': {
-      const state = toState(word, ['waiting', 'delayed', 'failed', 'done']);
+      const state = toState(word, ['waiting', 'delayed', 'dependent', 'failed', 'done']);
       const olderThanMs = timeFlag(call, 'older');
       return (queue, signal) =>
         withFilter(queue, { matches, states: [state], signal }, async (options) =>

@@ -145,6 +145,32 @@ describe('zkcli jobs', () => {
     ]);
   });
 
+  it('counts dependent jobs, shows what they wait for and when they expire, and cancels and removes them', async () => {
+    await using pages = new JobQueue(client, '/pages');
+    await using books = new JobQueue(client, '/books');
+    const ids = [EVIL, ...Array.from({ length: 102 }, (_, at) => `page-${at}`)];
+    const after = await pages.addBulk(ids.map((id) => ({ id, data: 1 })));
+    const expiresAt = new Date('2099-01-01T00:00:00Z');
+    await books.add(1, { id: 'book', after, expiresAt });
+    for (const id of ['shelf', 'poster', 'review']) await books.add(1, { id, after: ['book'] });
+    const { out } = await start().finish('jobs /books\njobs /books list dependent\njobs /books get book\n');
+    expect(out).toMatch(/Nothing needs attention.*\ndelayed +0\ndependent +4\nrunning +0\n/s);
+    expect(out).toMatch(
+      /EXPIRES .* WAITS FOR\nbook .* 2099-01-01T00:00:00Z .* in \/pages and 102 more\nshelf .* book\n/,
+    );
+    expect(out).toMatch(
+      /\nexpires +2099-01-01T00:00:00Z\n.*\nWAITS FOR +QUEUE\nx\\u001b.*\npage-98 +\/pages\nand 3 more/s,
+    );
+    expect(out).not.toMatch(UNSAFE);
+    const lines = ['get book', 'find shelf', 'cancel shelf', 'remove poster', 'clean dependent -match review', ''];
+    expect(await asJson(...lines.map((line) => `jobs /books ${line}`))).toMatchObject([
+      { job: { expiresAt: Number(expiresAt), waitsFor: ids.map((id) => ({ queue: '/pages', id })) } },
+      { jobs: [{ id: 'shelf', state: 'dependent' }] },
+      ...[{ id: 'shelf' }, { id: 'poster' }, { count: 1 }, { counts: { dependent: 1, failed: 1 } }],
+    ]);
+    for (const queue of [books, pages]) await queue.destroy();
+  });
+
   it('finds jobs in all states, and retries and removes only the matches', async () => {
     await using queue = new JobQueue<string>(client, '/find');
     for (const [id, data] of Object.entries({ a: 'Acme', b: 'Bolt', c: 'Core' })) await queue.add(data, { id });
@@ -194,7 +220,7 @@ describe('zkcli jobs', () => {
     const refusals = {
       'retyr a': 'It has: status, list',
       'list broken': 'one of waiting, delayed',
-      'clean running': 'one of waiting, delayed, failed, done',
+      'clean running': 'one of waiting, delayed, dependent, failed, done',
       'clean done -older 7': '-older takes a time',
       'clean done -limit 7': 'jobs path clean state [-older time]',
       'remove a b': 'jobs path remove id',

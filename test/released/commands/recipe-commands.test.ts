@@ -46,7 +46,14 @@ async function answersOf(version) {
 
   const options = ['-server', server.connectString, '-waitforconnection', '--json'];
   const { lines } = await run(version, 'zkcli', options, COMMANDS.join('\n'));
-  return lines.map((line) => JSON.parse(line));
+  return lines.map((line) => JSON.parse(line, version === released ? withDependent : undefined));
+}
+
+/** The changelog's step: the counts have one more state. */
+function withDependent(key, value) {
+  if (key !== 'counts') return value;
+  const { waiting, delayed, ...others } = value;
+  return { waiting, delayed, dependent: 0, ...others };
 }
 
 describe('the commands for recipes', () => {
