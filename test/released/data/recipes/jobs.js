@@ -21,9 +21,12 @@ export function work(queue, options) {
 export const jobsIn = async (queue, ids) =>
   toPlain(Object.fromEntries(await Promise.all(ids.map(async (id) => [id, await queue.getJob(id)]))));
 
+/** The latest release runs these checks too, and it may lack the state `dependent`. */
+const countsOf = async (queue) => ({ dependent: 0, ...(await queue.counts()) });
+
 export const untilCounts = ({ expect }, queue, counts) =>
   expect
-    .poll(() => queue.counts())
+    .poll(() => countsOf(queue))
     .toEqual({ waiting: 0, delayed: 0, dependent: 0, running: 0, failed: 0, done: 0, ...counts });
 
 const STATES = {
@@ -71,7 +74,7 @@ const inEveryState = (partitions) => ({
     const jobs = await jobsIn(queue, IDS);
     expect(jobs).toMatchObject(STATES);
     expect(jobs).toMatchObject(seen);
-    expect(await queue.counts()).toEqual({ waiting: 6, delayed: 2, dependent: 0, running: 1, failed: 1, done: 1 });
+    expect(await countsOf(queue)).toEqual({ waiting: 6, delayed: 2, dependent: 0, running: 1, failed: 1, done: 1 });
     expect(await queue.isPaused()).toBe(true);
     await expect(queue.result('failed')).rejects.toThrow('for good');
     // A known id adds nothing, and a new job goes to the end of its key's line.

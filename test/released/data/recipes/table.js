@@ -8,13 +8,14 @@
  * All three get the names of `curator-ts`, a `client`, the row's own `path`, and `connect()` for a client that is to die.
  * A row's name is its key in the stored data, so it stays. For another state, add a row.
  */
+import { JOB_GRAPHS } from './job-graphs.js';
 import { JOB_LIMITS } from './job-limits.js';
 import { JOBS } from './jobs.js';
 import { QUEUES } from './queues.js';
 import { SCHEDULES } from './schedules.js';
 import { VALUES } from './values.js';
 
-const ROWS = Object.entries({ ...JOBS, ...JOB_LIMITS, ...QUEUES, ...SCHEDULES, ...VALUES });
+const ROWS = Object.entries({ ...JOBS, ...JOB_LIMITS, ...JOB_GRAPHS, ...QUEUES, ...SCHEDULES, ...VALUES });
 
 export const rowsOf = (format) => ROWS.flatMap(([name, row]) => (row.since <= format ? { name, ...row } : []));
 
