@@ -32,8 +32,8 @@ export async function onZooKeeper(placement: Placement, remark: Remark): Promise
       return {
         add: (id) => queue.add(id, { id }),
         async backlog() {
-          const { waiting, delayed, running, failed } = await queue.counts();
-          return waiting + delayed + running + failed;
+          const { waiting, delayed, dependent, running, failed } = await queue.counts();
+          return waiting + delayed + dependent + running + failed;
         },
       };
     },

@@ -112,7 +112,7 @@ it.each([
   [({ queue }) => queue.getJobs(), 'one state is needed'],
   [({ queue }) => queue.getJobs('failed', 0, 10), 'write { offset, limit }'],
   ...[...bullmq.STATE_HABITS].map(([theirs, ours]) => [({ queue }) => queue.getJobs(theirs), `: write ${ours}`]),
-  [({ queue }) => queue.removeAll('active'), /is not one of waiting, delayed, failed, done$/],
+  [({ queue }) => queue.removeAll('active'), /is not one of waiting, delayed, dependent, failed, done$/],
   [({ queue }) => queue.setSchedule('a', '0 3 * * *', 1), "write { cron: '0 3 * * *' }"],
   [() => lockManager([{}], { retryCount: 1 }), "write lockManager(client, '/locks')"],
   [({ locks }) => locks.request(['a'], 5000, idle), 'a lock has no duration'],
