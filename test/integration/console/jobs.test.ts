@@ -340,7 +340,7 @@ describe('the console', () => {
           },
         });
     }
-    const edit = { kind: 'create', path: `${PATH}/layout-3/gates/x`, base64: '' };
+    const edit = { kind: 'create', path: `${PATH}/layout-3/countdowns/x`, base64: '' };
     expect((await caller.call('plan', { edit })).effects).toContainEqual(
       expect.stringContaining('this is a job queue'),
     );

@@ -239,10 +239,10 @@ describe('add', () => {
   it('refuses a path that holds another queue, or a later layout', async () => {
     const { run } = await withJobs();
     await run.perform(() => new DistributedQueue(run.client, '/old', { serializer: string }).put('item'));
-    await run.perform(() => run.client.create('/later', { data: '{"jobQueue":3}' }));
+    await run.perform(() => run.client.create('/later', { data: '{"jobQueue":4}' }));
     const add = (path: string) => run.perform(() => newJobs(run.client, {}, path).jobs.add('job'));
     await expect(add('/old')).rejects.toThrow('/old holds something that is no JobQueue');
-    await expect(add('/later')).rejects.toThrow(/has layout 3.*upgrade/);
+    await expect(add('/later')).rejects.toThrow(/has layout 4.*upgrade/);
   });
 
   it('reads one by one where the server refuses multiRead', async () => {

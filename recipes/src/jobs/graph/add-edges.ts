@@ -17,14 +17,14 @@ import {
   outputNameOf,
   stateOfOutput,
 } from '../store/graph.ts';
+import type { GraphRequests } from '../store/graph-requests.ts';
 import { createOp, deleteOp, JobLayout, unchangedOp, writeOp } from '../store/layout.ts';
 import { decodeRecord, encodeRecord, type JobRecord, keyOfRecord } from '../store/record.ts';
+import { RECORD_BYTES } from '../transaction/after.ts';
 import { DATA_BYTES_MAX } from '../transaction/change.ts';
-import { RECORD_BYTES } from './after.ts';
-import type { GraphRequests } from './requests.ts';
 
 /** A dependent job, as it was when its edges were added. */
-export interface Seen {
+export interface WithEdges {
   readonly layout: JobLayout;
   readonly record: JobRecord;
   /** Describes the first input that has failed or is gone. */
@@ -41,7 +41,7 @@ export async function addEdges(
   queue: string,
   id: string,
   countdown: string,
-): Promise<Seen | undefined> {
+): Promise<WithEdges | undefined> {
   const { reader } = requests;
   const paths = new GraphPaths(queue);
   for (;;) {

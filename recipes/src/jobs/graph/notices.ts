@@ -14,6 +14,8 @@ import { toGroups } from '../../requests/batches.ts';
 import { LocalSemaphore } from '../../waiting/local-semaphore.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { decodeOwner, type Edge, GraphPaths, type Notice, type PostedNotice } from '../store/graph.ts';
+import { deleteAll, dropCountdown, dropOutputs } from '../store/graph-clean-up.ts';
+import { type GraphRequests, sharedRequests } from '../store/graph-requests.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { JobLayout } from '../store/layout.ts';
 import { decodeRecord } from '../store/record.ts';
@@ -21,8 +23,6 @@ import { decodeSettings, hasTenants, NO_LIMITS } from '../store/settings.ts';
 import { Commits, stampOf, unmarked } from '../transaction/commits.ts';
 import { addEdges } from './add-edges.ts';
 import { type Advance, type Dependent, detach, failAtEdge, failWithoutEdge, makeDue } from './advance.ts';
-import { deleteAll, dropCountdown, dropOutputs } from './clean-up.ts';
-import { type GraphRequests, sharedRequests } from './requests.ts';
 
 type Store = Pick<JobStore<unknown>, 'path' | 'report' | 'onOutcome'>;
 

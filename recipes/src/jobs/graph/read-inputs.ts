@@ -36,7 +36,7 @@ export async function readResults(reader: Reader, queue: string, countdown: stri
   };
   const results: unknown[] = [];
   for (const group of toGroups(paths.decodeList(list.data), GROUP_MAX))
-    results.push(...(await Promise.all(group.map(read))));
+    for (const result of await Promise.all(group.map(read))) results.push(result);
   return results;
 }
 

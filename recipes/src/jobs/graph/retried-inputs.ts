@@ -7,8 +7,8 @@ import { atExactVersion } from 'zookeeper-client-ts/internal';
 import { GraphPaths, type Input, outputNameOf, stateOfOutput } from '../store/graph.ts';
 import { JobLayout, writeOp } from '../store/layout.ts';
 import { decodeRecord } from '../store/record.ts';
+import { RECORD_BYTES } from '../transaction/after.ts';
 import type { Draft } from '../transaction/draft.ts';
-import { RECORD_BYTES } from './after.ts';
 
 export class RetriedInputs {
   readonly #paths: GraphPaths;

@@ -7,10 +7,10 @@ import { toGroups } from '../../requests/batches.ts';
 import { Reader } from '../../requests/reader.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
 import { type Next, SLEEP, sleepFor } from '../../waiting/recipe-loop.ts';
-import { deleteAll } from '../graph/clean-up.ts';
 import type { Notices } from '../graph/notices.ts';
-import { plainRequests } from '../graph/requests.ts';
 import { GraphPaths, type PostedNotice } from '../store/graph.ts';
+import { deleteAll } from '../store/graph-clean-up.ts';
+import { plainRequests } from '../store/graph-requests.ts';
 import { JobLayout } from '../store/layout.ts';
 import { headStartMsOf, isAmongFirst, type MaintenanceScope } from './scope.ts';
 

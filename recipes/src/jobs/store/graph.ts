@@ -28,7 +28,6 @@
  * - A job leaves the state `dependent` for a worker only when its countdown has no children.
  * - A job waits only for jobs that have joined their queue and key before it, or that wait for nothing. So no job waits for itself.
  */
-import { posix } from 'node:path';
 import { fromZnodeName, toZnodeName } from '../../children/znode-names.ts';
 import type { JobFailure } from '../../work/stored-failure.ts';
 import type { JobRecord } from './record.ts';
@@ -123,29 +122,45 @@ export class GraphPaths {
 
   /** How a znode of this queue names another queue. */
   nameOf(queue: string): string {
-    return toZnodeName(posix.relative(this.queue, queue));
+    return toZnodeName(toRelative(this.queue, queue));
   }
 
   /** The reverse of {@link nameOf}. */
   queueOf(name: string): string | undefined {
     const relative = fromZnodeName(name);
-    return relative === undefined ? undefined : posix.resolve(this.queue, relative);
+    return relative === undefined ? undefined : toAbsolute(this.queue, relative);
   }
 
   encodeList(inputs: readonly Input[]): string {
     const queues = [...new Set(inputs.map(({ queue }) => queue))];
     const indexes = new Map(queues.map((queue, index) => [queue, index]));
     return JSON.stringify({
-      queues: queues.map((queue) => posix.relative(this.queue, queue)),
+      queues: queues.map((queue) => toRelative(this.queue, queue)),
       inputs: inputs.map(({ queue, id, output }) => [indexes.get(queue), id, ...(output === id ? [] : [output])]),
     });
   }
 
   decodeList(data: Buffer): Input[] {
     const list: { queues: string[]; inputs: [number, string, string?][] } = JSON.parse(data.toString());
-    const queues = list.queues.map((relative) => posix.resolve(this.queue, relative));
+    const queues = list.queues.map((relative) => toAbsolute(this.queue, relative));
     return list.inputs.map(([index, id, output = id]) => ({ queue: queues[index] as string, id, output }));
   }
+}
+
+const namesOf = (path: string): string[] => path.split('/').filter((name) => name !== '');
+
+function toRelative(from: string, to: string): string {
+  const [up, down] = [namesOf(from), namesOf(to)];
+  while (up.length > 0 && up[0] === down[0]) for (const names of [up, down]) names.shift();
+  return [...up.map(() => '..'), ...down].join('/');
+}
+
+function toAbsolute(from: string, relative: string): string {
+  const names = namesOf(from);
+  for (const name of namesOf(relative))
+    if (name === '..') names.pop();
+    else names.push(name);
+  return `/${names.join('/')}`;
 }
 
 /** The data of a countdown. `kib` is as in the job's ticket. */

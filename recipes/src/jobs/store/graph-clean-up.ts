@@ -2,10 +2,10 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { internalsOf } from 'zookeeper-client-ts/internal';
 import { toBatches, toGroups } from '../../requests/batches.ts';
-import { decodeOwner, GraphPaths, type Input, LARGE } from '../store/graph.ts';
-import { createOp, deleteOp, writeOp } from '../store/layout.ts';
-import { Serials } from '../store/ticket.ts';
-import { type GraphRequests, plainRequests } from './requests.ts';
+import { decodeOwner, GraphPaths, type Input, LARGE } from './graph.ts';
+import { type GraphRequests, plainRequests } from './graph-requests.ts';
+import { createOp, deleteOp, writeOp } from './layout.ts';
+import { Serials } from './ticket.ts';
 
 const GROUP_MAX = 1_000;
 const COUNTDOWNS_AT_ONCE = 32;

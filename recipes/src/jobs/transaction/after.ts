@@ -8,7 +8,7 @@ import { INPUTS_MAX, type Input, outputNameOf } from '../store/graph.ts';
 import type { JobStore } from '../store/job-store.ts';
 import type { JobLayout } from '../store/layout.ts';
 import { decodeRecord } from '../store/record.ts';
-import type { Draft } from '../transaction/draft.ts';
+import type { Draft } from './draft.ts';
 
 /**
  * A job in `after`: what `add` has returned, the job of a handler, the id of a job in the same queue, or an id with its queue.
