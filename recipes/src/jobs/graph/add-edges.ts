@@ -31,7 +31,8 @@ export interface WithEdges {
   readonly failure: string | undefined;
 }
 
-const GROUP_MAX = 512;
+const GROUP_MAX = 256;
+const FEW_INPUTS = 16;
 /** The same refusal so often, each time after new reads, shows damage and no rival. */
 const REPEATS_MAX = 12;
 
@@ -128,7 +129,7 @@ class EdgeWriter {
           if (repeats === REPEATS_MAX) throw refusal.error;
           this.#isFirst &&= refusal.code === 'BAD_VERSION';
           // Workers change the inputs meanwhile. A smaller group has a better chance.
-          [groupMax, lastRefusal] = [Math.ceil(batch.length / 2), text];
+          [groupMax, lastRefusal] = [Math.ceil(batch.length / 4), text];
           break;
         }
         next += batch.length;
@@ -152,11 +153,17 @@ class EdgeWriter {
     const source = this.#sourceOf(input.queue);
     const [hasEdge, hasChild] = this.#isFirst ? [] : await Promise.all([reader.has(edge), reader.has(child), source]);
     const recordPath = JobLayout.recordIn(input.queue, input.id);
-    const [isThere, output, znode] = await Promise.all([
+    const readOutput = () => reader.data(outputPath);
+    // The inputs of a long list seldom have other jobs. If one has, the server refuses its second output.
+    const guesses = this.#isFirst && this.#inputs.length > FEW_INPUTS;
+    let [isThere, output, znode] = await Promise.all([
       source,
-      hasEdge ? undefined : reader.data(outputPath),
+      hasEdge || guesses ? undefined : readOutput(),
       hasEdge ? undefined : reader.data(recordPath, RECORD_BYTES),
     ]);
+    const record = znode && decodeRecord(znode.data);
+    if (guesses && (record?.awaited !== undefined || record?.ticket.serial !== input.output))
+      output = await readOutput();
     const waits = hasChild ? [] : [createOp(child)];
     const isDone = hasChild ? [deleteOp(child)] : [];
     return (made) => {
@@ -166,7 +173,6 @@ class EdgeWriter {
       if (state === 'done') return { ops: [createOp(edge), ...isDone] };
       if (output !== undefined && state === 'open')
         return { ops: [unchangedOp(outputPath, output.stat.version, ''), createOp(edge), ...waits] };
-      const record = znode && decodeRecord(znode.data);
       if (znode === undefined || record === undefined)
         return { ops: waits, failure: describeFailure(input, undefined) };
       if (record.end?.state === 'failed') return { ops: waits, failure: describeFailure(input, record) };

@@ -12,6 +12,7 @@ import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
 import { getOrCreate, isOutage, isSessionOver } from 'zookeeper-client-ts/internal';
 import { toGroups } from '../../requests/batches.ts';
 import { LocalSemaphore } from '../../waiting/local-semaphore.ts';
+import { pauseWhileOpen } from '../../waiting/pause.ts';
 import type { ServerTime } from '../../work/server-time.ts';
 import { decodeOwner, type Edge, GraphPaths, type Notice, type PostedNotice } from '../store/graph.ts';
 import { deleteAll, dropCountdown, dropOutputs } from '../store/graph-clean-up.ts';
@@ -27,12 +28,15 @@ import { type Advance, type Dependent, detach, failAtEdge, failWithoutEdge, make
 type Store = Pick<JobStore<unknown>, 'path' | 'report' | 'onOutcome'>;
 
 interface End extends PostedNotice {
-  readonly notice: Extract<Notice, { output: string }>;
+  readonly notice: Extract<Notice, { outputs: unknown }>;
 }
 
 const JOBS_AT_ONCE = 128;
 const ENDS_MAX = 1_024;
 const EDGES_MAX = 1_024;
+/** While jobs wait for more inputs than these, ends gather for a moment. Otherwise each would cost two more transactions. */
+const FAR_INPUTS = 32;
+const GATHER_MS = 15;
 
 export class Notices {
   readonly #store: Store;
@@ -44,6 +48,8 @@ export class Notices {
   /** The ends that share the next requests. */
   #next: { readonly ends: End[]; readonly delivered: Promise<void> } | undefined;
   #delivering: Promise<void> = Promise.resolve();
+  /** The fewest inputs for which a job of the last delivery still waits. */
+  #leastLeft = 0;
 
   constructor(client: CuratorFramework, store: Store, time?: ServerTime) {
     this.#store = store;
@@ -72,7 +78,7 @@ export class Notices {
   }
 
   async #follow({ queue, path, notice }: PostedNotice): Promise<void> {
-    if ('output' in notice) return await this.#enqueue({ queue, path, notice });
+    if ('outputs' in notice) return await this.#enqueue({ queue, path, notice });
     await this.#jobs.acquire();
     try {
       await this.#attend(queue, notice.id, notice.countdown);
@@ -108,9 +114,10 @@ export class Notices {
   #enqueue(end: End): Promise<void> {
     if (this.#next === undefined || this.#next.ends.length === ENDS_MAX) {
       const ends: End[] = [];
-      this.#delivering = this.#delivering.then(() => {
+      this.#delivering = this.#delivering.then(async () => {
+        if (this.#leastLeft > FAR_INPUTS) await pauseWhileOpen(this.#requests.client, GATHER_MS);
         if (this.#next?.ends === ends) this.#next = undefined;
-        return this.#deliverOrReport(ends);
+        await this.#deliverOrReport(ends);
       });
       this.#next = { ends, delivered: this.#delivering };
     }
@@ -129,7 +136,8 @@ export class Notices {
   }
 
   async #deliver(ends: readonly End[]): Promise<void> {
-    const listing = ends.map(async ({ queue, notice: { output, failure } }) => {
+    const ended = ends.flatMap(({ queue, notice }) => notice.outputs.map((output) => ({ ...notice, queue, output })));
+    const listing = ended.map(async ({ queue, output, failure }) => {
       const paths = new GraphPaths(queue);
       const edges = (await this.#requests.reader.children(paths.outputOf(output))).flatMap((name) => {
         const edge = paths.readEdge(name);
@@ -138,6 +146,7 @@ export class Notices {
       return { queue, output, edges, isNeeded: failure === undefined && edges.length > 0 };
     });
     const outputs = await Promise.all(listing);
+    const left: number[] = [];
     for (const edges of toGroups(
       outputs.flatMap(({ edges }) => edges),
       EDGES_MAX,
@@ -150,7 +159,8 @@ export class Notices {
       );
       const opening = [...new Map(done.map((edge) => [edge.countdown, edge])).values()].map(async (edge) => {
         const dependent = await this.#readCountdown(edge, layouts);
-        if (dependent?.isOpen) await this.#advance(dependent, makeDue(dependent));
+        left.push(dependent?.left ?? 0);
+        if (dependent?.left === 0) await this.#advance(dependent, makeDue(dependent));
       });
       const failing = edges.map(async ({ path, failure, ...edge }) => {
         if (failure === undefined) return;
@@ -162,6 +172,7 @@ export class Notices {
       for (const each of await Promise.allSettled([...opening, ...failing]))
         if (each.status === 'rejected') throw each.reason;
     }
+    this.#leastLeft = left.reduce((least, each) => Math.min(least, each), left[0] ?? 0);
     await dropOutputs(
       this.#requests,
       outputs.filter(({ isNeeded }) => !isNeeded),
@@ -176,12 +187,12 @@ export class Notices {
   async #readCountdown(
     { queue, countdown }: Edge,
     layouts: Map<string, Promise<JobLayout | undefined>>,
-  ): Promise<(Dependent & { readonly isOpen: boolean }) | undefined> {
+  ): Promise<(Dependent & { readonly left: number }) | undefined> {
     const [znode, layout] = await Promise.all([
       this.#requests.reader.data(new GraphPaths(queue).countdownOf(countdown)),
       getOrCreate(layouts, queue, () => JobLayout.read(this.#requests.reader, queue)),
     ]);
-    return znode && layout && { ...decodeOwner(znode.data), layout, countdown, isOpen: znode.stat.numChildren === 0 };
+    return znode && layout && { ...decodeOwner(znode.data), layout, countdown, left: znode.stat.numChildren };
   }
 
   async #advance({ layout }: Dependent, change: Advance): Promise<void> {

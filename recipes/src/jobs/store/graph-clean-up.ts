@@ -2,7 +2,7 @@
 import type { CuratorFramework } from 'zookeeper-client-ts';
 import { internalsOf } from 'zookeeper-client-ts/internal';
 import { toBatches, toGroups } from '../../requests/batches.ts';
-import { decodeOwner, GraphPaths, type Input, LARGE } from './graph.ts';
+import { decodeOwner, GraphPaths, type Input } from './graph.ts';
 import { type GraphRequests, plainRequests } from './graph-requests.ts';
 import { createOp, deleteOp, writeOp } from './layout.ts';
 import { Serials } from './ticket.ts';
@@ -33,15 +33,15 @@ export async function dropOutputs(requests: GraphRequests, outputs: readonly Omi
   const { client, reader } = requests;
   const byPath = new Map(outputs.map((each) => [new GraphPaths(each.queue).outputOf(each.output), each]));
   for (const group of toGroups([...byPath], GROUP_MAX)) {
-    const reading = group.map(async ([path, { queue, output }]) => {
-      const result = new GraphPaths(queue).resultOf(output);
-      const [stat, hasResult] = await Promise.all([client.checkExists(path), reader.has(result)]);
-      if (stat === undefined || stat.dataLength === 0 || stat.numChildren > 0) return [];
-      // The output may have been written after the first look for its result.
-      const isLarge = hasResult || (stat.dataLength === LARGE.length && (await reader.has(result)));
-      return [isLarge ? [path, result] : [path]];
-    });
-    await deleteTogether(requests, (await Promise.all(reading)).flat());
+    const stats = await Promise.all(group.map(([path]) => client.checkExists(path)));
+    const unused = group.filter((_, index) => stats[index]?.numChildren === 0 && stats[index].dataLength > 0);
+    // A result is written before its output, so these lists are complete. Mostly they are empty.
+    const folders = [...new Set(unused.map(([, { queue }]) => new GraphPaths(queue).results))];
+    const large = new Set((await Promise.all(folders.map((folder) => reader.children(folder)))).flat());
+    const items = unused.map(([path, { queue, output }]) =>
+      large.has(output) ? [path, new GraphPaths(queue).resultOf(output)] : [path],
+    );
+    await deleteTogether(requests, items);
   }
 }
 

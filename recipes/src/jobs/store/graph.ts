@@ -52,8 +52,8 @@ export interface Edge {
 }
 
 export type Notice =
-  /** An input has ended. It is done unless there is a `failure`, which is the error for the jobs that wait. */
-  | { readonly output: string; readonly failure?: string | undefined }
+  /** These inputs have ended. They are done unless there is a `failure`, which is the error for the jobs that wait. */
+  | { readonly outputs: readonly string[]; readonly failure?: string | undefined }
   /** A job is new in the state `dependent`, or needs this countdown no more. */
   | { readonly id: string; readonly countdown?: string | undefined };
 
@@ -89,6 +89,10 @@ export class GraphPaths {
     return `${this.root}/outputs`;
   }
 
+  get results(): string {
+    return `${this.root}/results`;
+  }
+
   get notices(): string {
     return `${this.root}/notices`;
   }
@@ -106,7 +110,7 @@ export class GraphPaths {
   }
 
   resultOf(output: string): string {
-    return `${this.root}/results/${output}`;
+    return `${this.results}/${output}`;
   }
 
   edgeOf(output: string, { queue, countdown, index }: Edge): string {

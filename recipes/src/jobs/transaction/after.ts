@@ -22,8 +22,11 @@ export type NamedJob =
 
 type Store = Pick<JobStore<never>, 'client' | 'path' | 'openLayout3' | 'storeOf' | 'checkReach'>;
 
-/** By the object that a program has got for a job. */
-export const storesOfJobs = new WeakMap<object, Store>();
+/**
+ * By the object that a program has got for a job. `isPlain`: its id is its serial, and it has neither a key nor inputs. Any job
+ * may wait for such a one, so it need not be read first.
+ */
+export const originsOfJobs = new WeakMap<object, { readonly store: Store; readonly isPlain?: boolean }>();
 
 /** A job that a transaction adds before the one that names it. */
 export interface Sibling {
@@ -33,6 +36,7 @@ export interface Sibling {
 
 interface Named extends Sibling {
   readonly isSibling?: true;
+  readonly isPlain?: boolean | undefined;
 }
 
 /** What is read of an input. */
@@ -104,7 +108,8 @@ export class After {
     const opening = stores.map(async (store) => [store, await store.openLayout3(hadConflict)] as const);
     this.#layouts = new Map(await Promise.all(opening));
     const ofDraft = getOrCreate(reads, draft, () => new Map<string, Promise<Found | undefined>>());
-    const find = async (named: Named) => {
+    const find = async (named: Named): Promise<Found | undefined> => {
+      if (named.isPlain) return { output: named.id, permit: undefined };
       const path = this.#layoutOf(named).recordOf(named.id);
       const found = await getOrCreate(ofDraft, path, () => read(draft, path));
       if (found !== undefined || named.isSibling) return found;
@@ -169,14 +174,13 @@ async function read({ reader }: Draft, path: string): Promise<Found | undefined>
 function toNamed(own: Store, argument: string, job: NamedJob): Named {
   if (typeof job === 'string' && job !== '') return { store: own, id: job };
   const { id, queue, then } = Object(job);
+  const origin = originsOfJobs.get(job as object);
   const store =
-    typeof id !== 'string' || id === ''
-      ? undefined
-      : (storesOfJobs.get(job as object) ?? (queue && own.storeOf(argument, queue)));
+    typeof id !== 'string' || id === '' ? undefined : (origin?.store ?? (queue && own.storeOf(argument, queue)));
   if (store === undefined) {
     const remedy = typeof then === 'function' ? 'await the call that adds the job' : USAGE;
     throw new InvalidArgumentError(argument, `${nameOfKind(job)} names no job with its queue: ${remedy}`);
   }
   own.checkReach(argument, store);
-  return { store, id };
+  return { store, id, isPlain: origin?.isPlain };
 }

@@ -35,6 +35,8 @@ export class GraphOps {
   readonly largeResults: LargeResult[] = [];
   /** The serials of the jobs that have a notice. */
   readonly #attended = new Set<string>();
+  /** By the path of their queue. */
+  readonly #done = new Map<string, { readonly outputs: string[]; readonly op: TransactionOp }>();
   /** The paths of znodes that somebody has deleted. */
   readonly #lost = new Set<string>();
 
@@ -67,20 +69,31 @@ export class GraphOps {
     if (!isSame || next?.end?.state !== 'done') {
       const failure = describeFailure({ queue: layout.path, id }, isSame ? next : record.isCancelled && record);
       scope.ops.push(writeOp(path, FAILED));
-      return this.#post(scope, layout, { output, failure });
+      return void this.#post(scope, layout, { outputs: [output], failure });
     }
     const text = encodeOutput(next);
     const isLarge = Buffer.byteLength(text) > COPIED_BYTES_MAX;
     const subject = layout.recordOf(id);
     if (isLarge) this.largeResults.push({ subject, path: layout.graph.resultOf(output), text, claim: origin });
     scope.ops.push(writeOp(path, isLarge ? LARGE : text));
-    this.#post(scope, layout, { output });
+    this.#postDone(scope, layout, output);
   }
 
-  #post(scope: GraphScope, { path: queue, graph }: JobLayout, notice: Notice): void {
+  /** The inputs that are done in one queue share a notice. */
+  #postDone(scope: GraphScope, layout: JobLayout, output: string): void {
+    const known = this.#done.get(layout.path);
+    const outputs = known?.outputs ?? [];
+    outputs.push(output);
+    if (known === undefined) this.#done.set(layout.path, { outputs, op: this.#post(scope, layout, { outputs }) });
+    else Object.assign(known.op, { data: JSON.stringify({ outputs }) });
+  }
+
+  #post(scope: GraphScope, { path: queue, graph }: JobLayout, notice: Notice): TransactionOp {
     const path = `${graph.notices}/${scope.newSerial()}`;
-    scope.ops.push(createOp(path, JSON.stringify(notice)));
+    const op = createOp(path, JSON.stringify(notice));
+    scope.ops.push(op);
     this.notices.push({ queue, path, notice });
+    return op;
   }
 }
 
