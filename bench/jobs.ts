@@ -94,7 +94,10 @@ const GROUPS: Record<string, (servers: Servers, rounds: number) => Promise<void>
       ['one worker, 50 in flight', instantLoad(1, 10), false],
     ];
     for (const [title, load, isBacklog] of loads) {
-      const results = await alternate(servers, load, rounds, (each) => each.fanIn(load, isBacklog));
+      const round = (each: Contestant) => each.fanIn(load, isBacklog);
+      // As many jobs as warm up the group `instant`.
+      const warmUp = (each: Contestant) => each.fanIn({ ...load, concurrency: 50, jobs: scaled(8_000) }, true);
+      const results = await alternate(servers, load, rounds, round, (each) => warmUp(each).then(() => round(each)));
       printRow(`a fan-in of ${text(load.jobs)}, ${title}, ms`, medians(results, 'ms'), { ratioMax: 0.5 });
     }
   },

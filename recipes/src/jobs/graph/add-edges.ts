@@ -70,6 +70,9 @@ interface Step {
   readonly successor?: string;
 }
 
+/** @param made the outputs that earlier steps of the group make */
+type Plan = (made: Set<string>) => Step;
+
 class EdgeWriter {
   failure: string | undefined;
   readonly #requests: GraphRequests;
@@ -104,11 +107,16 @@ class EdgeWriter {
     const { length } = this.#inputs;
     this.#isFirst &&= isIncomplete;
     let [groupMax, repeats, lastRefusal] = [GROUP_MAX, 0, ''];
+    let ahead: { readonly from: number; readonly plans: Promise<Plan[]> } | undefined;
     for (let next = 0; next < length;) {
       const made = new Set<string>();
-      const group = this.#inputs.slice(next, next + groupMax);
-      const reads = await Promise.all(group.map((input, offset) => this.#read(input, next + offset)));
-      const steps = reads.map((plan) => plan(made));
+      const plans = await (ahead?.from === next ? ahead.plans : this.#readGroup(next, groupMax));
+      const group = this.#inputs.slice(next, next + plans.length);
+      const steps = plans.map((plan) => plan(made));
+      // The server reads the next group while we send this one. After a refusal, that is read again.
+      const from = next + plans.length;
+      ahead = groupMax === GROUP_MAX && from < length ? { from, plans: this.#readGroup(from, groupMax) } : undefined;
+      ahead?.plans.catch(() => undefined);
       if (steps.some(({ successor }) => successor !== undefined)) {
         if (!(await this.#rewriteList(next, steps))) return false;
         continue;
@@ -128,6 +136,7 @@ class EdgeWriter {
           repeats = text === lastRefusal ? repeats + 1 : 0;
           if (repeats === REPEATS_MAX) throw refusal.error;
           this.#isFirst &&= refusal.code === 'BAD_VERSION';
+          ahead = undefined;
           // Workers change the inputs meanwhile. A smaller group has a better chance.
           [groupMax, lastRefusal] = [Math.ceil(batch.length / 4), text];
           break;
@@ -143,8 +152,11 @@ class EdgeWriter {
     return this.#paths.countdownOf(this.#countdown);
   }
 
-  /** Resolves to a function that plans the step. Its argument has the outputs that earlier steps of the group make. */
-  async #read(input: Input, index: number): Promise<(made: Set<string>) => Step> {
+  #readGroup(from: number, count: number): Promise<Plan[]> {
+    return Promise.all(this.#inputs.slice(from, from + count).map((input, offset) => this.#read(input, from + offset)));
+  }
+
+  async #read(input: Input, index: number): Promise<Plan> {
     const { reader } = this.#requests;
     const theirs = new GraphPaths(input.queue);
     const outputPath = theirs.outputOf(input.output);

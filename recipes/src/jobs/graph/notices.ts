@@ -32,7 +32,7 @@ interface End extends PostedNotice {
 }
 
 const JOBS_AT_ONCE = 128;
-const ENDS_MAX = 1_024;
+const ENDS_MAX = 256;
 const EDGES_MAX = 1_024;
 /** While jobs wait for more inputs than these, ends gather for a moment. Otherwise each would cost two more transactions. */
 const FAR_INPUTS = 32;
@@ -50,6 +50,8 @@ export class Notices {
   #delivering: Promise<void> = Promise.resolve();
   /** The fewest inputs for which a job of the last delivery still waits. */
   #leastLeft = 0;
+  /** Ends the pause in which ends gather. */
+  #gathering: AbortController | undefined;
 
   constructor(client: CuratorFramework, store: Store, time?: ServerTime) {
     this.#store = store;
@@ -115,13 +117,17 @@ export class Notices {
     if (this.#next === undefined || this.#next.ends.length === ENDS_MAX) {
       const ends: End[] = [];
       this.#delivering = this.#delivering.then(async () => {
-        if (this.#leastLeft > FAR_INPUTS) await pauseWhileOpen(this.#requests.client, GATHER_MS);
+        if (this.#leastLeft - countOf(ends) > FAR_INPUTS) {
+          this.#gathering = new AbortController();
+          await pauseWhileOpen(this.#requests.client, GATHER_MS, this.#gathering.signal);
+        }
         if (this.#next?.ends === ends) this.#next = undefined;
         await this.#deliverOrReport(ends);
       });
       this.#next = { ends, delivered: this.#delivering };
     }
     this.#next.ends.push(end);
+    if (countOf(this.#next.ends) >= this.#leastLeft) this.#gathering?.abort();
     return this.#next.delivered;
   }
 
@@ -204,6 +210,8 @@ export class Notices {
     if (!isLeftToWorkers(error)) this.#store.report(error);
   }
 }
+
+const countOf = (ends: readonly End[]): number => ends.reduce((sum, { notice }) => sum + notice.outputs.length, 0);
 
 /** The notice stays, and this is no news. A folder is missing while its queue is destroyed, or until a worker repairs it. */
 const isLeftToWorkers = (error: unknown): boolean =>
