@@ -65,6 +65,7 @@ export async function addEdges(
 /** What gives one input its edge. */
 interface Step {
   readonly ops: readonly TransactionOp[];
+  readonly isDone?: true;
   readonly failure?: string;
   /** The input must first get this output in the list. */
   readonly successor?: string;
@@ -111,10 +112,13 @@ class EdgeWriter {
     for (let next = 0; next < length;) {
       const made = new Set<string>();
       const plans = await (ahead?.from === next ? ahead.plans : this.#readGroup(next, groupMax));
-      const group = this.#inputs.slice(next, next + plans.length);
       const steps = plans.map((plan) => plan(made));
+      // Quick workers would end the next inputs before their marks arrive. Those that are done cost less, too.
+      const doneCount = steps.findIndex(({ isDone }) => !isDone);
+      if (doneCount >= FEW_INPUTS) [steps.length, groupMax] = [doneCount, Math.min(doneCount, GROUP_MAX / 2)];
+      const group = this.#inputs.slice(next, next + steps.length);
       // The server reads the next group while we send this one. After a refusal, that is read again.
-      const from = next + plans.length;
+      const from = next + steps.length;
       ahead = groupMax === GROUP_MAX && from < length ? { from, plans: this.#readGroup(from, groupMax) } : undefined;
       ahead?.plans.catch(() => undefined);
       if (steps.some(({ successor }) => successor !== undefined)) {
@@ -177,12 +181,12 @@ class EdgeWriter {
     if (guesses && (record?.awaited !== undefined || record?.ticket.serial !== input.output))
       output = await readOutput();
     const waits = hasChild ? [] : [createOp(child)];
-    const isDone = hasChild ? [deleteOp(child)] : [];
+    const countsDown = hasChild ? [deleteOp(child)] : [];
     return (made) => {
       if (!isThere) return { ops: waits, failure: describeFailure(input, undefined) };
       if (hasEdge) return { ops: [] };
       const state = output && stateOfOutput(output.data);
-      if (state === 'done') return { ops: [createOp(edge), ...isDone] };
+      if (state === 'done') return { ops: [createOp(edge), ...countsDown], isDone: true };
       if (output !== undefined && state === 'open')
         return { ops: [unchangedOp(outputPath, output.stat.version, ''), createOp(edge), ...waits] };
       if (znode === undefined || record === undefined)
@@ -197,7 +201,10 @@ class EdgeWriter {
       const isMade = made.has(outputPath);
       made.add(outputPath);
       if (record.end !== undefined)
-        return { ops: [...(isMade ? [] : [createOp(outputPath, encodeOutput(record))]), createOp(edge), ...isDone] };
+        return {
+          ops: [...(isMade ? [] : [createOp(outputPath, encodeOutput(record))]), createOp(edge), ...countsDown],
+          isDone: true,
+        };
       if (isMade) return { ops: [{ kind: 'check', path: outputPath, version: 0 }, createOp(edge), ...waits] };
       const { version, mzxid } = znode.stat;
       const awaited = { output: input.output, joined: `${mzxid}` };
