@@ -132,6 +132,29 @@ describe('a job with inputs', () => {
     }
   });
 
+  it('finds the jobs that add has returned, also if they were retried or removed since', async () => {
+    const { serve, add, ask, info, inputsOf } = await withGraph();
+    const [retried, removed] = await ask((queue) => queue.addBulk([{ data: 'a' }, { data: 'b' }]));
+    await ask((queue) => Promise.all([queue.cancel(retried.id), queue.retry(retried.id), queue.remove(removed.id)]));
+    await add('last', 'hold', { after: [retried] });
+    await add('failed', 'hold', { after: [removed] });
+    await serve();
+    expect([await inputsOf('last'), await info('failed')]).toMatchObject([['a'], failedFor('was removed')]);
+  });
+
+  it('costs the worker of its running inputs one refusal', async () => {
+    const { run, serve, addEach, add, runs, counts, zxid } = await withGraph();
+    const ids = Array.from({ length: 20 }, (_, number) => `${number}`);
+    await serve({ concurrency: 20 });
+    await addEach(ids, 'hold');
+    await add('last', 'hold', { after: ids });
+    const before = zxid();
+    await run.perform(() => runs.map(({ finish }) => finish('finished')));
+    await run.runFor(500);
+    expect(await counts()).toEqual({ ...NO_JOBS, running: 1, done: 20 });
+    expect(zxid() - before).toBeLessThan(12);
+  });
+
   it('waits for the replacement of an input', async () => {
     const { serve, add, inputsOf } = await withGraph();
     await add('a', 'old');

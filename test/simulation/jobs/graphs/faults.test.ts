@@ -37,7 +37,7 @@ class Graphs {
   #isOver = false;
 
   constructor(life: Life) {
-    this.run = new RecipeWorld({ ...jobLife(life), actors: 5, workMs: 8_000 });
+    this.run = new RecipeWorld({ ...jobLife(life), actors: 5, workMs: 5_000 });
     this.model = new GraphModel(this.run);
     this.#producing = new Set(this.run.actors.slice(WORKERS));
   }
@@ -100,7 +100,9 @@ class Graphs {
     const queue = oneOf(actor, QUEUES);
     const known = [...model.tasks.keys()].filter((id) => model.stored.has(id)).slice(-RECENT);
     const jobs = Array.from({ length: actor.between([1, 3]) }, () => {
-      const inputs = Array.from({ length: known.length && actor.between([0, 3]) }, () => oneOf(actor, known));
+      // Long lists take shortcuts.
+      const length = known.length && actor.between(actor.chance(0.05) ? [17, 60] : [0, 3]);
+      const inputs = Array.from({ length }, () => oneOf(actor, known));
       const data = model.add({ id: `j${this.#count++}`, queue, inputs });
       known.push(data.id);
       return { data, ...this.#optionsOf(actor, queues, data) };
