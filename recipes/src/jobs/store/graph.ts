@@ -196,8 +196,9 @@ export function decodeOutput(data: Buffer): Pick<JobRecord, 'error' | 'result'> 
   return data.toString('latin1', 0, restAt) === 'done\n' ? { result: rest || undefined } : { error: JSON.parse(rest) };
 }
 
-/** A chain of failed inputs repeats the messages of the earlier ones. */
-const MESSAGE_LENGTH_MAX = 1_000;
+const MESSAGE_LENGTH_MAX = 2_000;
+const INPUT_FAILED = 'INPUT_FAILED';
+const FIRST_CAUSE = '. First cause: ';
 
 /**
  * Why a job can't wait for this one.
@@ -205,12 +206,19 @@ const MESSAGE_LENGTH_MAX = 1_000;
  */
 export function describeFailure({ queue, id }: Omit<Input, 'output'>, record: JobRecord | undefined): string {
   const { error, isCancelled } = record ?? {};
-  const what = isCancelled ? 'was cancelled' : error ? `has failed: ${error.name}: ${error.message}` : 'was removed';
+  const what = isCancelled ? 'was cancelled' : error ? `has failed${toCause(error)}` : 'was removed';
   return `its input, the job ${id} of ${queue}, ${what}`.slice(0, MESSAGE_LENGTH_MAX).toWellFormed();
+}
+
+/** Of a chain of failed inputs, it names only the first. */
+function toCause({ name, message, code }: JobFailure): string {
+  if (code !== INPUT_FAILED) return `: ${name}: ${message}`;
+  const at = message.indexOf(FIRST_CAUSE);
+  return at < 0 ? FIRST_CAUSE + message.replace('its input, ', '') : message.slice(at);
 }
 
 export const toInputFailure = (message: string): JobFailure => ({
   name: 'InputFailedError',
   message,
-  code: 'INPUT_FAILED',
+  code: INPUT_FAILED,
 });

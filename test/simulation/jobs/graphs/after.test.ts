@@ -181,7 +181,7 @@ describe('an input that will never be done', () => {
     else await ask((queue) => (way === 'removeAll' ? queue.removeAll('waiting') : queue[way]('a')));
     expect([await book(), await ask(() => books.getJob('shelf'))]).toMatchObject([
       failedFor(message),
-      failedFor('the job book of /books, has failed'),
+      failedFor(`the job book of /books, has failed. First cause: ${message}`),
     ]);
   });
 
