@@ -53,15 +53,19 @@ describe('a job queue', () => {
     await expect(queue.add('job', { after: [input] })).rejects.toMatchObject(refusal);
     await expect(other.add('job', { after: [input] })).rejects.toMatchObject(refusal);
     await expect(queue.add('job', { expiresAt: new Date(Date.now() + HOUR_MS) })).rejects.toMatchObject(refusal);
+    expect(await client.checkExists('/r/other/layout-3'), 'a refusal extends no queue').toBeUndefined();
     expect(await (await old.add('still served')).result()).toBe('still served');
     await old.close();
+    const warm = open({ ...released, client: oldClient });
+    await warm.add('before');
 
     const job = await other.add('job', { after: [input] });
     other.work((each) => each.inputs());
     expect(await job.result()).toEqual(['input']);
+    await expect(warm.add('after')).rejects.toThrow('has layout 3');
     const late = open({ ...released, client: oldClient });
     await expect(late.consume()[Symbol.asyncIterator]().next()).rejects.toThrow('has layout 3');
-    await Promise.all([late.close(), queue.close()]);
+    await Promise.all([late.close(), warm.close(), queue.close()]);
   });
 
   it('the default limits in bytes neither remove nor count the finished jobs of the release', {

@@ -12,7 +12,7 @@ const queues = PATHS.map((path) => new JobQueue(client, path));
 
 async function perform(job) {
   const inputs = await job.inputs();
-  await sleep(25);
+  await sleep(60);
   job.write([client.op.create(`${LOG}/${job.id}`)]);
   return combine(job.data, inputs);
 }

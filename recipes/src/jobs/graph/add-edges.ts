@@ -9,7 +9,9 @@ import type { TransactionOp, ZnodeData } from 'zookeeper-client-ts';
 import { atExactVersion, counterAfter, getOrCreate } from 'zookeeper-client-ts/internal';
 import { toBatches } from '../../requests/batches.ts';
 import {
+  describeAbsence,
   describeFailure,
+  describeLatecomer,
   encodeOutput,
   GraphPaths,
   INCOMPLETE,
@@ -189,14 +191,13 @@ class EdgeWriter {
       if (state === 'done') return { ops: [createOp(edge), ...countsDown], isDone: true };
       if (output !== undefined && state === 'open')
         return { ops: [unchangedOp(outputPath, output.stat.version, ''), createOp(edge), ...waits] };
-      if (znode === undefined || record === undefined)
-        return { ops: waits, failure: describeFailure(input, undefined) };
+      if (znode === undefined || record === undefined) return { ops: waits, failure: describeAbsence(input) };
       if (record.end?.state === 'failed') return { ops: waits, failure: describeFailure(input, record) };
       if (outputNameOf(record) !== input.output) {
         // Another job has taken the id. It may be younger than the one that waits, so it must wait for nothing.
         const mayWait = record.end === undefined && (record.countdown ?? keyOfRecord(record)) !== undefined;
         if (!mayWait) return { ops: [], successor: outputNameOf(record) };
-        return { ops: waits, failure: describeFailure(input, undefined) };
+        return { ops: waits, failure: describeLatecomer(input) };
       }
       const isMade = made.has(outputPath);
       made.add(outputPath);

@@ -79,12 +79,13 @@ export class Notices {
     await this.#commits.drained();
   }
 
-  async #follow({ queue, path, notice }: PostedNotice): Promise<void> {
+  async #follow({ queue, path, notice, copies = [] }: PostedNotice): Promise<void> {
     if ('outputs' in notice) return await this.#enqueue({ queue, path, notice });
     await this.#jobs.acquire();
     try {
-      await this.#attend(queue, notice.id, notice.countdown);
-      await deleteAll(this.#requests, [path]);
+      const own = notice.queue === undefined ? queue : new GraphPaths(queue).queueOf(notice.queue);
+      if (own !== undefined) await this.#attend(own, notice.id, notice.countdown);
+      await deleteAll(this.#requests, [path, ...copies]);
     } catch (error) {
       this.#report(error);
     } finally {

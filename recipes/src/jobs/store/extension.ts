@@ -4,7 +4,7 @@
  * What must always hold: the transaction changes what the workers watch. It deletes `active` for layout 2, and writes the
  * settings for layout 3.
  */
-import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
+import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
 import { tryTransaction } from 'zookeeper-client-ts/internal';
 import { RecipeStateError } from '../../lifecycle/recipe-state.ts';
 import { Reader } from '../../requests/reader.ts';
@@ -34,10 +34,13 @@ export async function extendQueue(client: CuratorFramework, layout: JobLayout): 
 }
 
 /** One try, from layout 2 to 3. Read the layout again afterwards. */
-export async function extendToLayout3(client: CuratorFramework, { path, settings }: JobLayout): Promise<void> {
+export async function extendToLayout3(
+  client: CuratorFramework,
+  { path, settings, intakePath }: JobLayout,
+): Promise<void> {
   const reader = new Reader(client);
   await client.sync(path);
-  const [root, stored] = await Promise.all([reader.data(path), reader.data(settings)]);
+  const [root, stored, intake] = await Promise.all([path, settings, intakePath].map((each) => reader.data(each)));
   const now = JobLayout.of(path, root);
   if (root === undefined || stored === undefined || now?.version !== 2) return;
   const text = stored.data.toString();
@@ -45,6 +48,7 @@ export async function extendToLayout3(client: CuratorFramework, { path, settings
   const outcome = await tryTransaction(client, [
     writeOp(path, toHead(3, now.partitions), root.stat.version),
     writeOp(settings, decodeSettings(text) ? changeSettings(text, { layout: 3 }) : text, stored.stat.version),
+    ...(intake === undefined ? [] : renew(intakePath, intake.stat.version)),
     ...new JobLayout(path, now.partitions, 3).folders
       .filter((each) => !present.has(each))
       .map((each) => createOp(each)),
@@ -53,6 +57,13 @@ export async function extendToLayout3(client: CuratorFramework, { path, settings
   const hasChanged = outcome.op.path === path || outcome.op.path === settings;
   if (!hasChanged || !hasCode(outcome.error, 'BAD_VERSION', 'NO_NODE')) throw outcome.error;
 }
+
+/** Gives the intake another version, so each producer reads the layout again. It stays open, because it is also new. */
+const renew = (intake: string, version: number): TransactionOp[] => [
+  deleteOp(intake),
+  createOp(intake),
+  ...Array.from({ length: version === 1 ? 2 : 1 }, () => writeOp(intake)),
+];
 
 /**
  * A worker that does not know layout 3 would start a job before its inputs are done, or after it has expired. It refuses

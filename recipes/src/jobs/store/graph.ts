@@ -54,14 +54,16 @@ export interface Edge {
 export type Notice =
   /** These inputs have ended. They are done unless there is a `failure`, which is the error for the jobs that wait. */
   | { readonly outputs: readonly string[]; readonly failure?: string | undefined }
-  /** A job is new in the state `dependent`, or needs this countdown no more. */
-  | { readonly id: string; readonly countdown?: string | undefined };
+  /** A job is new in the state `dependent`, or needs this countdown no more. A copy in an input's queue names the job's. */
+  | { readonly id: string; readonly countdown?: string | undefined; readonly queue?: string };
 
 /** A notice that is stored. */
 export interface PostedNotice {
   readonly queue: string;
   readonly path: string;
   readonly notice: Notice;
+  /** The paths of its copies. */
+  readonly copies?: readonly string[];
 }
 
 export class GraphPaths {
@@ -209,6 +211,14 @@ export function describeFailure({ queue, id }: Omit<Input, 'output'>, record: Jo
   const what = isCancelled ? 'was cancelled' : error ? `has failed${toCause(error)}` : 'was removed';
   return `its input, the job ${id} of ${queue}, ${what}`.slice(0, MESSAGE_LENGTH_MAX).toWellFormed();
 }
+
+/** For an input that has ended and gone before it got its edge. */
+export const describeAbsence = (input: Omit<Input, 'output'>): string =>
+  `${describeFailure(input, undefined)}, or is no longer kept (see keepDone)`;
+
+/** For an input that has joined its queue anew, behind the job. */
+export const describeLatecomer = ({ queue, id }: Omit<Input, 'output'>): string =>
+  `its input, the job ${id} of ${queue}, was retried or replaced after it: retry it again`;
 
 /** Of a chain of failed inputs, it names only the first. */
 function toCause({ name, message, code }: JobFailure): string {

@@ -20,13 +20,10 @@ export type NamedJob =
   | { readonly id: string; readonly attempt: number }
   | { readonly id: string; readonly queue: { readonly path: string } };
 
-type Store = Pick<JobStore<never>, 'client' | 'path' | 'openLayout3' | 'storeOf' | 'checkReach'>;
+type Store = Pick<JobStore<never>, 'client' | 'path' | 'checkWorkers' | 'openLayout3' | 'storeOf' | 'checkReach'>;
 
-/**
- * By the object that a program has got for a job. `isPlain`: its id is its serial, and it has neither a key nor inputs. Any job
- * may wait for such a one, so it need not be read first.
- */
-export const originsOfJobs = new WeakMap<object, { readonly store: Store; readonly isPlain?: boolean }>();
+/** By the object that a program has got for a job. */
+export const storesOfJobs = new WeakMap<object, Store>();
 
 /** A job that a transaction adds before the one that names it. */
 export interface Sibling {
@@ -36,7 +33,6 @@ export interface Sibling {
 
 interface Named extends Sibling {
   readonly isSibling?: true;
-  readonly isPlain?: boolean | undefined;
 }
 
 /** What is read of an input. */
@@ -58,6 +54,8 @@ const reads = new WeakMap<Draft, Map<string, Promise<Found | undefined>>>();
 export class After {
   /** The most that the list takes. */
   readonly bytes: number = 0;
+  /** Those of the inputs. */
+  readonly stores: readonly Store[];
   readonly #named: readonly Named[];
   /** What `load` has found, in the order of `#named`. */
   #found: readonly (Found | undefined)[] = [];
@@ -67,8 +65,9 @@ export class After {
 
   private constructor(named: readonly Named[]) {
     this.#named = named;
+    this.stores = [...new Set(named.map(({ store }) => store))];
     for (const { id } of named) this.bytes += Buffer.byteLength(JSON.stringify(id)) + ENTRY_BYTES;
-    for (const path of new Set(named.map(({ store }) => store.path))) this.bytes += Buffer.byteLength(path);
+    for (const { path } of this.stores) this.bytes += Buffer.byteLength(path);
   }
 
   /**
@@ -92,6 +91,11 @@ export class After {
       const argument = `after[${index}]`;
       const each = toNamed(store, argument, job);
       const ofId = siblings?.get(each.id) ?? [];
+      const paths = [...new Set(ofId.map(({ store }) => store.path))];
+      if (typeof job === 'string' && paths.length > 1) {
+        const problem = `the follow-ups of ${paths.join(' and ')} have the id ${job}`;
+        throw new InvalidArgumentError(argument, `${problem}: write { queue, id } for the one that you mean`);
+      }
       const sibling = ofId.find(({ store }) => store.path === each.store.path);
       // A follow-up is known only by its id, whichever queue it goes to.
       const meant = sibling ?? (typeof job === 'string' ? ofId.at(-1) : undefined);
@@ -104,12 +108,10 @@ export class After {
 
   /** @param key that of the new job, whose queue has this `layout` */
   async load(draft: Draft, layout: JobLayout, key: string | undefined, hadConflict: boolean): Promise<void> {
-    const stores = [...new Set(this.#named.map(({ store }) => store))];
-    const opening = stores.map(async (store) => [store, await store.openLayout3(hadConflict)] as const);
+    const opening = this.stores.map(async (store) => [store, await store.openLayout3(hadConflict)] as const);
     this.#layouts = new Map(await Promise.all(opening));
     const ofDraft = getOrCreate(reads, draft, () => new Map<string, Promise<Found | undefined>>());
     const find = async (named: Named): Promise<Found | undefined> => {
-      if (named.isPlain) return { output: named.id, permit: undefined };
       const path = this.#layoutOf(named).recordOf(named.id);
       const found = await getOrCreate(ofDraft, path, () => read(draft, path));
       if (found !== undefined || named.isSibling) return found;
@@ -174,13 +176,14 @@ async function read({ reader }: Draft, path: string): Promise<Found | undefined>
 function toNamed(own: Store, argument: string, job: NamedJob): Named {
   if (typeof job === 'string' && job !== '') return { store: own, id: job };
   const { id, queue, then } = Object(job);
-  const origin = originsOfJobs.get(job as object);
   const store =
-    typeof id !== 'string' || id === '' ? undefined : (origin?.store ?? (queue && own.storeOf(argument, queue)));
+    typeof id !== 'string' || id === ''
+      ? undefined
+      : (storesOfJobs.get(job as object) ?? (queue && own.storeOf(argument, queue)));
   if (store === undefined) {
     const remedy = typeof then === 'function' ? 'await the call that adds the job' : USAGE;
     throw new InvalidArgumentError(argument, `${nameOfKind(job)} names no job with its queue: ${remedy}`);
   }
   own.checkReach(argument, store);
-  return { store, id, isPlain: origin?.isPlain };
+  return { store, id };
 }

@@ -5,7 +5,15 @@
 import type { TransactionOp } from 'zookeeper-client-ts';
 import type { TransactionOutcome } from 'zookeeper-client-ts/internal';
 import type { Reader } from '../../requests/reader.ts';
-import { describeFailure, encodeOutput, FAILED, LARGE, type Notice, type PostedNotice } from '../store/graph.ts';
+import {
+  describeFailure,
+  encodeOutput,
+  FAILED,
+  GraphPaths,
+  LARGE,
+  type Notice,
+  type PostedNotice,
+} from '../store/graph.ts';
 import { createOp, deleteOp, type JobLayout, writeOp } from '../store/layout.ts';
 import type { JobRecord } from '../store/record.ts';
 import type { Ticket } from '../store/ticket.ts';
@@ -47,10 +55,31 @@ export class GraphOps {
     await Promise.all(paths.map(check));
   }
 
-  /** Has somebody look at the inputs of a dependent job. */
-  attend(scope: GraphScope, layout: JobLayout, { id, serial }: Ticket, countdown?: string): void {
-    if (!this.#attended.has(serial)) this.#post(scope, layout, { id, countdown });
+  /**
+   * Has somebody look at the inputs of a dependent job.
+   * @param sources the queues of its inputs. They get copies, because only they may have workers.
+   */
+  attend(
+    scope: GraphScope,
+    layout: JobLayout,
+    { id, serial }: Ticket,
+    countdown?: string,
+    sources: readonly string[] = [],
+  ): void {
+    if (this.#attended.has(serial)) return;
     this.#attended.add(serial);
+    const copies = [...new Set(sources)].flatMap((source) => {
+      const theirs = new GraphPaths(source);
+      const copy = JSON.stringify({ id, countdown, queue: theirs.nameOf(layout.path) });
+      return source === layout.path ? [] : createOp(`${theirs.notices}/${scope.newSerial()}`, copy);
+    });
+    for (const copy of copies) scope.ops.push(copy);
+    this.#post(
+      scope,
+      layout,
+      { id, countdown },
+      copies.map(({ path }) => path),
+    );
   }
 
   /** @param origin the job's claim, if a run ends */
@@ -88,11 +117,16 @@ export class GraphOps {
     else Object.assign(known.op, { data: JSON.stringify({ outputs }) });
   }
 
-  #post(scope: GraphScope, { path: queue, graph }: JobLayout, notice: Notice): TransactionOp {
+  #post(
+    scope: GraphScope,
+    { path: queue, graph }: JobLayout,
+    notice: Notice,
+    copies: readonly string[] = [],
+  ): TransactionOp {
     const path = `${graph.notices}/${scope.newSerial()}`;
     const op = createOp(path, JSON.stringify(notice));
     scope.ops.push(op);
-    this.notices.push({ queue, path, notice });
+    this.notices.push({ queue, path, notice, copies });
     return op;
   }
 }

@@ -78,6 +78,17 @@ describe('expiresAt', () => {
     expect([await stateOf('a'), expiring()]).toEqual(['done', []]);
   });
 
+  it('still holds for a job that a closing worker gives back unseen', async () => {
+    const { run, jobs, serve, add, info, inMs, started } = await withTimes();
+    await add('a', 'ok', { expiresAt: inMs(2_000) });
+    const stop = await run.perform(() => jobs.work(() => 'seen'));
+    await run.runUntil(() => run.childrenAt('/jobs/running').length > 0, 1_000);
+    await run.perform(() => stop());
+    await run.runFor(3_000);
+    await serve();
+    expect([await info('a'), started()]).toMatchObject([EXPIRED, []]);
+  });
+
   it('lets a job end whose znode of the expiry somebody has deleted', async () => {
     const { run, serve, add, inMs, stateOf, expiring } = await withTimes();
     await add('a', 'ok', { expiresAt: inMs(60_000) });

@@ -132,14 +132,33 @@ describe('a job with inputs', () => {
     }
   });
 
-  it('finds the jobs that add has returned, also if they were retried or removed since', async () => {
-    const { serve, add, ask, info, inputsOf } = await withGraph();
-    const [retried, removed] = await ask((queue) => queue.addBulk([{ data: 'a' }, { data: 'b' }]));
-    await ask((queue) => Promise.all([queue.cancel(retried.id), queue.retry(retried.id), queue.remove(removed.id)]));
-    await add('last', 'hold', { after: [retried] });
-    await add('failed', 'hold', { after: [removed] });
+  it('means the present run of a job that add has returned', async () => {
+    const { serve, add, ask, finish, lastRun, inputsOf, stateOf } = await withGraph();
+    await serve({ concurrency: 3 });
+    const input = await ask((queue) => queue.add('hold'));
+    await add('first', 'hold', { after: [input] });
+    await finish(input.id);
+    await ask((queue) => queue.retryAll('done'));
+    await add('second', 'hold', { after: [input] });
+    expect(await stateOf('second')).toBe('dependent');
+    await ask(async () => lastRun(input.id).finish('again'));
+    expect([await inputsOf('first'), await inputsOf('second')]).toEqual([['finished'], ['again']]);
+  });
+
+  it('becomes due without a worker of its queue, if its producer has died at once', async () => {
+    const { run, serve, add, addBook, ask, books, others, stored } = await withGraph();
+    await add('a');
+    await addBook(['a']);
+    await ask(() => books.remove('book'));
+    await run.performElsewhere(() => void books.add('book', { after: [{ queue: others, id: 'a' }] }).catch(() => {}));
+    await run.runUntil(() => run.childrenAt('/books/layout-3/notices').length > 0, 1_000);
+    run.world.kill(run.world.running('c2') as never);
     await serve();
-    expect([await inputsOf('last'), await info('failed')]).toMatchObject([['a'], failedFor('was removed')]);
+    await run.runFor(3_000);
+    expect([
+      run.childrenAt('/books/waiting/0').length,
+      stored().filter((path) => path.startsWith('/jobs/layout-3/notices')),
+    ]).toEqual([1, []]);
   });
 
   it('costs the worker of its running inputs one refusal', async () => {
@@ -201,6 +220,20 @@ describe('an input that will never be done', () => {
     expect([await stateOf('last'), await inputsOf('last')]).toEqual(['running', ['early', 'finished']]);
   });
 
+  it('is retried by retryAll before its jobs, also if it has failed after them', async () => {
+    const { serve, add, ask, fail, finish, stateOf } = await withGraph();
+    await serve({ attempts: 1, concurrency: 2 });
+    for (const id of ['a', 'b']) {
+      await add(id, 'hold', { key: id });
+      await add(`after ${id}`, 'ok', { after: [id] });
+    }
+    await add('last', 'ok', { after: ['after a', 'after b'] });
+    for (const id of ['a', 'b']) await fail(id);
+    expect(await ask((queue) => queue.retryAll('failed'))).toBe(5);
+    for (const id of ['a', 'b']) await finish(id);
+    expect(await stateOf('last')).toBe('done');
+  });
+
   it('is one whose queue is destroyed', async () => {
     const { run, add, addBook, ask, books, book } = await withGraph();
     await add('a');
@@ -252,6 +285,15 @@ describe('after refuses', () => {
       { outcome: 'ignored' },
       { ...NO_JOBS, waiting: 1 },
     ]);
+  });
+
+  it('an id that follow-ups of two queues have', async () => {
+    const { run, jobs, serve, add, lastRun } = await withGraph();
+    await serve();
+    await add('plan', 'hold');
+    const { job } = lastRun('plan');
+    const after = [jobs, newJobs(run.client, {}, '/pages').jobs].map((queue) => job.followUp(queue, 'ok', { id: '7' }));
+    expect(() => job.followUp(jobs, 'ok', { after })).toThrow('the follow-ups of /jobs and /pages have the id 7');
   });
 
   it('a follow-up whose input is not stored, which fails the attempt', async () => {

@@ -181,7 +181,8 @@ class Graphs {
     await until(isQuiet);
     for (const id of model.idsIn('failed')) {
       const message = model.stored.get(id)?.error?.message ?? '';
-      if (!/^its input.*was removed$/.test(message)) run.violation(`G-WAIT: ${id} has failed again: ${message}`);
+      if (!/^its input.*was removed(, or is no longer kept.*)?$/.test(message))
+        run.violation(`G-WAIT: ${id} has failed again: ${message}`);
     }
     await editFailed('remove');
     await until(() => model.leftovers.length === 0);
