@@ -1,7 +1,9 @@
 /**
  * Calls a program's function for several jobs, and ends each attempt by the outcome.
  *
- * What must always hold: a job uses no attempt because the signal of another one has interrupted the call.
+ * What must always hold:
+ * - A job uses no attempt because the signal of another one has interrupted the call.
+ * - No job is done while work in the returned list goes on, or if a failure in that list may be its own.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { callHandler, isError, onAbort, publishCaught } from 'zookeeper-client-ts/internal';
@@ -24,8 +26,9 @@ export interface BatchJob<T, Data = Jsonified<T>> extends Job<T, Data> {
 }
 
 /**
- * Does a batch of jobs. It returns a list with a result for each job, in their order, or nothing. An `Error` in that list
- * fails its job. If it throws, the attempts of all jobs have failed. Of an Observable, the last value counts.
+ * Does a batch of jobs. It returns nothing, or a list with a result for each job, in the order in which it leaves `jobs`.
+ * Promises in that list are awaited, and it may come from `Promise.allSettled`. An `Error` or a rejection fails its job.
+ * If the handler throws, the attempts of all jobs have failed. Of an Observable, the last value counts.
  *
  * `batch.signal` fires with the first of the jobs' signals. If the handler has read it, and ends after it has fired, no job
  * is done. Those whose time was not up run again, and use no attempt.
@@ -35,7 +38,10 @@ export type BatchHandler<T, Result, Data> = (
   jobs: BatchJob<T, Data>[],
   batch: { readonly signal: AbortSignal },
   // biome-ignore lint/suspicious/noConfusingVoidType: a handler may return nothing only if a result may be nothing
-) => Returned<readonly (Result | Error)[]> | Returned<Result & void> | AnyIfUnknown<Result>;
+) =>
+  | Returned<readonly Returned<Result | Error | PromiseSettledResult<Result | Error>>[]>
+  | Returned<Result & void>
+  | AnyIfUnknown<Result>;
 
 /**
  * A queue that names no type of results takes whatever a handler returns. With `unknown extends Result`, no queue would
@@ -45,8 +51,14 @@ export type BatchHandler<T, Result, Data> = (
 // biome-ignore lint/suspicious/noConfusingVoidType: with `undefined`, the union would also take `unknown`
 type AnyIfUnknown<Result> = Result extends NonNullable<unknown> | null | void ? never : unknown;
 
+/** What the handler's list says about a job. */
+type Entry = PromiseSettledResult<unknown>;
+
+/** An entry for each job, or why the list can't be matched with them. Undefined if there is no list. */
+type Results = ReadonlyMap<object, Entry> | InvalidArgumentError | undefined;
+
 type Ending =
-  { readonly kind: 'returned'; readonly value: unknown } | { readonly kind: 'threw'; readonly error: unknown };
+  { readonly kind: 'returned'; readonly value: Results } | { readonly kind: 'threw'; readonly error: unknown };
 
 export class Batch<T, Result> {
   readonly #scope: HandlerScope;
@@ -92,7 +104,7 @@ export class Batch<T, Result> {
       },
     };
     const given = jobs.map((running) => this.#toBatchJob(running));
-    const work = () => runWork(() => handler(given, batch), this);
+    const work = async () => this.#toResults(await runWork(() => handler(given, batch), this), given);
     const timed = {
       describe: () => `the batch of ${first.describe()}`,
       isOver: () => jobs.every((job) => job.isOver()),
@@ -130,15 +142,36 @@ export class Batch<T, Result> {
     return Object.assign(running.job, { fail, snooze });
   }
 
+  /**
+   * Waits for the work in a returned list. Handlers often return what their last call has returned, so a list that does
+   * not fit fails the jobs only if it holds a failure.
+   * @param left the handler's list of jobs, which it may have changed
+   */
+  async #toResults(returned: unknown, left: readonly BatchJob<T>[]): Promise<Results> {
+    if (!Array.isArray(returned)) return undefined;
+    const { length } = this.#jobs;
+    const order = new Set<object>(left);
+    const isWhole = left.length === length && this.#jobs.every(({ job }) => order.has(job));
+    const awaited = await Promise.allSettled(Array.from(returned, (entry) => runWork(() => entry, this)));
+    const entries = awaited.map(toEntry);
+    if (isWhole && entries.length === length)
+      return new Map(order.values().map((job, index) => [job, entries[index] as Entry]));
+    for (const entry of entries) if (entry.status === 'rejected') throw entry.reason;
+    const problem = isWhole
+      ? `a batch of ${length} jobs has returned a list of ${entries.length}: return a result for each job, or nothing`
+      : 'a batch has returned results, but jobs were taken out of its list or put in: change a copy of the list';
+    return new InvalidArgumentError('result', problem);
+  }
+
   /** Never rejects. */
   #settle(ending: Ending): Promise<unknown> {
     this.#hasEnded = true;
     const cause = this.#causeOf(ending);
-    const settle = (running: RunningJob<T, Result>, index: number): Promise<void> | undefined => {
+    const settle = (running: RunningJob<T, Result>): Promise<void> | undefined => {
       if (!running.isOpen) return undefined;
       if (cause !== undefined) return this.#giveBack(running, cause);
       if (this.#failures.has(running)) return failAttempt(this.#scope, running, this.#failures.get(running));
-      return ending.kind === 'threw' ? this.#fail(running, ending.error) : this.#complete(running, ending.value, index);
+      return ending.kind === 'threw' ? this.#fail(running, ending.error) : this.#complete(running, ending.value);
     };
     if (cause !== undefined && ending.kind === 'threw' && !isInterruption(cause.signal, ending.error))
       this.#scope.report(ending.error, cause.job.id, cause.job.attempt);
@@ -163,20 +196,26 @@ export class Batch<T, Result> {
     return failAttempt(this.#scope, running, pauseMs === undefined ? error : running.snooze(pauseMs));
   }
 
-  /** Handlers often return what their last call has returned. That must neither fail the jobs, nor repeat them. */
-  #complete(running: RunningJob<T, Result>, returned: unknown, index: number): Promise<void> {
-    const { length } = this.#jobs;
-    const results: readonly unknown[] | undefined = Array.isArray(returned) ? returned : undefined;
-    if (results !== undefined && results.length !== length) {
-      const problem = `a batch of ${length} jobs has returned a list of ${results.length}: return a result for each job, or nothing`;
-      running.loseResult(new InvalidArgumentError('result', problem));
-    }
-    const result = results?.length === length ? results[index] : undefined;
+  #complete(running: RunningJob<T, Result>, results: Results): Promise<void> {
+    if (results instanceof InvalidArgumentError) running.loseResult(results);
+    const entry: Entry | undefined = results instanceof Map ? results.get(running.job) : undefined;
     // By the type of the handler, all else is a `Result`.
-    return isRealError(result)
-      ? failAttempt(this.#scope, running, result)
-      : completeAttempt(this.#scope, running, result as Result);
+    return entry?.status === 'rejected'
+      ? failAttempt(this.#scope, running, entry.reason)
+      : completeAttempt(this.#scope, running, entry?.value as Result);
   }
+}
+
+function toEntry(awaited: Entry): Entry {
+  const entry = awaited.status === 'fulfilled' && isSettledResult(awaited.value) ? awaited.value : awaited;
+  return entry.status === 'fulfilled' && isRealError(entry.value) ? { status: 'rejected', reason: entry.value } : entry;
+}
+
+/** Whether it has just the form that `Promise.allSettled` gives. */
+function isSettledResult(value: unknown): value is Entry {
+  if (typeof value !== 'object' || value === null || !('status' in value) || Object.keys(value).length !== 2)
+    return false;
+  return value.status === 'fulfilled' ? 'value' in value : value.status === 'rejected' && 'reason' in value;
 }
 
 /** Data with a name and a message is a result. Only an error hides its stack. */

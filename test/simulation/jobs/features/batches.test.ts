@@ -1,5 +1,5 @@
 /** Workers whose handler gets several jobs. */
-import { of } from 'rxjs';
+import { defer, of } from 'rxjs';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { type BatchJob, type BatchWorkOptions, JobQueue, lockManager } from 'zookeeper-recipes-ts';
 import { numbers } from '../../../support/recipes/queue.fixture.ts';
@@ -130,6 +130,64 @@ describe('the outcome', () => {
     await expect(ask((queue) => queue.result('c'))).rejects.toThrow('a batch of 2 jobs has returned a list of 1');
   });
 
+  it('follows the order in which the handler has left its jobs', async () => {
+    const { addEach, info } = await withBatches({}, (jobs) =>
+      jobs.sort((one, other) => other.id.localeCompare(one.id)).map(({ id }) => id),
+    );
+    await addEach(['a', 'b', 'c']);
+    for (const id of ['a', 'b', 'c']) expect(await info(id)).toMatchObject({ state: 'done', result: id });
+  });
+
+  const unmatched: Record<string, (jobs: BatchJob<string>[]) => (BatchJob<string> | undefined)[]> = {
+    pop: (jobs) => [jobs.pop(), jobs.pop()],
+    splice: (jobs) => jobs.splice(0, 1),
+    filter: (jobs) => jobs.filter(({ id }) => id === 'b'),
+    fill: (jobs) => jobs.fill(jobs[1] as BatchJob<string>),
+  };
+
+  it.each(Object.entries(unmatched))("gives no job another's result after %s", async (_, pick) => {
+    const { addEach, ask, outcomes } = await withBatches({}, (jobs) => pick(jobs).map((job) => job?.id));
+    await addEach(['a', 'b']);
+    expect(await outcomes('a', 'b')).toEqual(['done 1', 'done 1']);
+    for (const id of ['a', 'b']) await expect(ask((queue) => queue.result(id))).rejects.toThrow('a batch');
+  });
+
+  const send = async ({ id }: BatchJob<string>) => (id === 'b' ? Promise.reject('refused') : id);
+  const lists: Record<string, Handler> = {
+    promises: (jobs) => jobs.map(send),
+    Observables: (jobs) => jobs.map((job) => defer(() => send(job))),
+    'settled results': (jobs) => Promise.allSettled(jobs.map(send)),
+  };
+
+  it.each(Object.entries(lists))('may be a list of %s, in which a rejection fails its job', async (_, handler) => {
+    const { addEach, info } = await withBatches({ attempts: 1 }, handler);
+    await addEach(['a', 'b']);
+    expect([await info('a'), await info('b')]).toMatchObject([
+      { state: 'done', result: 'a' },
+      { state: 'failed', error: { message: 'refused' } },
+    ]);
+  });
+
+  it('waits for the promises in a list, also in one of the wrong length', async () => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const { run, soon, addEach, outcomes } = await withBatches({}, () => [promise]);
+    await addEach(['a', 'b']);
+    expect(await outcomes('a', 'b')).toEqual(['running 0', 'running 0']);
+    await run.perform(() => resolve());
+    await soon();
+    expect(await outcomes('a', 'b')).toEqual(['done 1', 'done 1']);
+  });
+
+  it.each(Object.entries({ ...lists, errors: () => [new Error('refused')] }))(
+    'of too few %s with a failure is that of a throw',
+    async (_, handler: Handler) => {
+      const { addEach, info } = await withBatches({ attempts: 1 }, (jobs, batch) => handler(jobs.slice(1), batch));
+      await addEach(['a', 'b', 'c']);
+      for (const id of ['a', 'b', 'c'])
+        expect(await info(id)).toMatchObject({ state: 'failed', error: { message: 'refused' } });
+    },
+  );
+
   it('of a throw is a failed attempt for each job, and the last attempts are made alone', async () => {
     const { run, addEach, batches, outcomes } = await withBatches({ retryPauseMs: 0 }, (jobs) => {
       if (jobs.some(({ id }) => id === 'bad')) throw new Error('planned');
@@ -242,6 +300,10 @@ it('the types demand the results that the queue promises', async () => {
   const { run } = await withFeatures();
   const texts = new JobQueue<{ at: Date }, string>(run.client, '/texts');
   texts.workInBatches(async (jobs) => jobs.map((job) => (job.data.at === '' ? job.fail('planned') : job.data.at)));
+  texts.workInBatches((jobs) => jobs.map(async (job) => job.data.at));
+  texts.workInBatches((jobs) => Promise.allSettled(jobs.map(async (job) => job.data.at)));
+  // @ts-expect-error: a number is no text
+  texts.workInBatches((jobs) => Promise.allSettled(jobs.map(async () => 1)));
   // @ts-expect-error: a result is missing
   texts.workInBatches(async () => undefined);
   // @ts-expect-error: a number is no text
