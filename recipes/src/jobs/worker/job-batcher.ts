@@ -146,7 +146,7 @@ export class JobBatcher<T, Result> {
   }
 }
 
-/** Whether the job has failed or crashed before, and one more time would fail it for good. */
+/** Whether the job has failed twice, or has failed or crashed before, and one more time would fail it for good. */
 function mustRunAlone<T, Result>({ job: { attempt }, crashes, policy }: RunningJob<T, Result>): boolean {
-  return (attempt > 1 && attempt >= policy.attempts) || (crashes > 0 && crashes >= policy.maxCrashes - 1);
+  return (attempt > 1 && attempt >= Math.min(policy.attempts, 3)) || (crashes > 0 && crashes >= policy.maxCrashes - 1);
 }

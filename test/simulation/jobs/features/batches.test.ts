@@ -198,6 +198,19 @@ describe('the outcome', () => {
     expect(await outcomes('a', 'bad', 'c')).toEqual(['done 3', 'failed 3', 'done 3']);
   });
 
+  it.each([10, Number.POSITIVE_INFINITY])(
+    'of a bad job holds up the others twice, with %d attempts',
+    async (attempts) => {
+      const retryPauseMs = (attempt: number) => (attempt < 3 ? 0 : 60_000);
+      const { run, addEach, outcomes } = await withBatches({ attempts, retryPauseMs }, (jobs) => {
+        if (jobs.some(({ id }) => id === 'bad')) throw new Error('planned');
+      });
+      await addEach(['a', 'bad', 'c']);
+      await run.runFor(500);
+      expect(await outcomes('a', 'bad', 'c')).toEqual(['done 3', 'delayed 3', 'done 3']);
+    },
+  );
+
   it('of a snooze concerns its job, and all jobs if it is thrown', async () => {
     const { addEach, outcomes, errors } = await withBatches({}, ([job]) => {
       const snooze = job?.snooze(60_000);
