@@ -4,6 +4,7 @@
  * What must always hold:
  * - At most `concurrency` batches run. The worker has room only for the jobs of those that could start now.
  * - A job that may be the cause of its batch's trouble runs alone before it fails for good.
+ * - No job starts after its `expiresAt`, and a batch does not wait for company until then.
  */
 import type { Clock, Timer } from 'zookeeper-client-ts';
 import { startOwnTimer } from 'zookeeper-client-ts/internal';
@@ -34,6 +35,8 @@ interface Gathering<T, Result> {
   readonly jobs: Map<RunningJob<T, Result>, (started: Started<T, Result> | undefined) => void>;
   /** Present until the batch is due. */
   timer: Timer | undefined;
+  /** When that timer fires. */
+  dueAt: number;
 }
 
 interface Started<T, Result> {
@@ -49,6 +52,8 @@ export class JobBatcher<T, Result> {
   /** The one of them that takes the next job. */
   #open: Gathering<T, Result> | undefined;
   readonly #batchOf = new Map<RunningJob<T, Result>, Batch<T, Result>>();
+  /** For each job, by the clock of the process. */
+  readonly #expiresAt = new WeakMap<RunningJob<T, Result>, number>();
   readonly #running = { batches: 0, jobs: 0 };
 
   constructor(scope: JobBatcherScope<T>) {
@@ -87,7 +92,12 @@ export class JobBatcher<T, Result> {
   #gather(running: RunningJob<T, Result>): Promise<Started<T, Result> | undefined> {
     const { clock, size, waitMs } = this.#scope;
     const isAlone = mustRunAlone(running);
-    const gathering: Gathering<T, Result> = (isAlone ? undefined : this.#open) ?? { jobs: new Map(), timer: undefined };
+    const open = isAlone ? undefined : this.#open;
+    const now = clock.now();
+    this.#expiresAt.set(running, now + running.expiresInMs);
+    // The other half is for a timer that fires late.
+    const ownWaitMs = Math.min(waitMs, Math.floor(running.expiresInMs / 2));
+    const gathering: Gathering<T, Result> = open ?? { jobs: new Map(), timer: undefined, dueAt: now };
     const makeDue = () => {
       gathering.timer?.cancel();
       gathering.timer = undefined;
@@ -99,9 +109,11 @@ export class JobBatcher<T, Result> {
       if (isAlone || gathering.jobs.size === size) {
         if (this.#open === gathering) this.#open = undefined;
         makeDue();
-      } else if (this.#open === undefined) {
+      } else if (open === undefined || (open.timer !== undefined && now + ownWaitMs < open.dueAt)) {
         this.#open = gathering;
-        gathering.timer = startOwnTimer(clock, waitMs, makeDue);
+        gathering.timer?.cancel();
+        gathering.timer = startOwnTimer(clock, ownWaitMs, makeDue);
+        gathering.dueAt = now + ownWaitMs;
         this.startDue();
       }
       running.held.onEnd(() => this.#drop(gathering, running));
@@ -135,6 +147,10 @@ export class JobBatcher<T, Result> {
     // After a freeze, only this question shows that a job is lost.
     const held = new Set(jobs.filter((running) => running.held.isHeld()));
     const released = jobs.filter((running) => !held.has(running)).map((running) => running.release());
+    const now = this.#scope.clock.now();
+    const late = [...held].filter((running) => (this.#expiresAt.get(running) as number) <= now);
+    for (const running of late) held.delete(running);
+    const expired = late.map((running) => running.expire());
     const batch = new Batch(this.#scope, [...held]);
     for (const running of held) this.#batchOf.set(running, batch);
     const handled = held.size > 0 ? await batch.run(this.#scope.handler) : undefined;
@@ -142,7 +158,7 @@ export class JobBatcher<T, Result> {
     this.#running.batches--;
     this.#running.jobs -= jobs.length;
     this.startDue();
-    return { settling: Promise.all([handled?.settling, ...released]) };
+    return { settling: Promise.all([handled?.settling, ...released, ...expired]) };
   }
 }
 

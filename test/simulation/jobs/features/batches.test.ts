@@ -75,6 +75,33 @@ describe('a batch', () => {
     expect(batches).toEqual(['b']);
   });
 
+  it.each([
+    ['first', 'a'],
+    ['second', 'b'],
+  ])('starts before its %s job expires, and still has company', async (_, expiring) => {
+    const { run, add, batches, counts, now } = await withBatches({ waitMs: 60_000 });
+    const expiresAt = new Date(now() + 2_000);
+    for (const id of ['a', 'b', 'c']) await add(id, 'ok', id === expiring ? { expiresAt } : {});
+    await run.runFor(1_000);
+    expect([batches, await counts()]).toEqual([['a b c'], { ...NO_JOBS, done: 3 }]);
+  });
+
+  it('fails a job that has expired while all batches were busy', async () => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const world = await withBatches({ size: 2, concurrency: 2, waitMs: 60_000 }, () => promise);
+    const { run, add, addEach, batches, worker, info, outcomes, now, errors } = world;
+    await addEach(['a', 'b']);
+    await add('c', 'ok', { expiresAt: new Date(now() + 2_000) });
+    await run.perform(() => {
+      worker.concurrency = 1;
+    });
+    await run.runFor(3_000);
+    await run.perform(() => resolve());
+    await addEach(['d', 'e']);
+    expect([batches, await outcomes('c'), errors]).toEqual([['a b', 'd e'], ['failed 0'], []]);
+    expect(await info('c')).toMatchObject({ error: { code: 'JOB_EXPIRED' } });
+  });
+
   it.each(['worker', 'queue', 'client'] as const)('waits no longer when the %s closes', async (closed) => {
     const { run, jobs, worker, addEach, batches, counts, now } = await withBatches({ waitMs: 60_000 });
     await addEach(['a', 'b']);
