@@ -95,6 +95,12 @@ tests:
         values: "0+0x9 1+0x20"
       - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/good",state="failed"}'
         values: "3+0x20 0+0x4 1+0x4"
+      - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/cancelled-once",state="failed"}'
+        values: "0 1+0x30"
+      - series: 'zookeeper_queue_jobs{job="shop",instance="restarted",path="/cancelled-once",state="failed"}'
+        values: "_x15 1+0x15"
+      - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/again",state="failed"}'
+        values: "9+0x9 2+0x9 3+0x10"
       - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/good",state="dependent"}'
         values: "50+0x30"
     alert_rule_test:
@@ -102,7 +108,9 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: { severity: warning, job: shop, path: /bad }
-            exp_annotations: { summary: The queue /bad has had failed jobs for 15 minutes }
+            exp_annotations: { summary: The queue /bad has new failed jobs }
+          - exp_labels: { severity: warning, job: shop, path: /again }
+            exp_annotations: { summary: The queue /again has new failed jobs }
   - interval: 1m
     input_series:
       - series: 'zookeeper_client_disconnected{job="shop",instance="a"}'

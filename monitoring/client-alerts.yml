@@ -50,13 +50,13 @@ groups:
         annotations:
           summary: "Items of the queue {{ $labels.path }} keep failing"
       - alert: ZooKeeperQueueHasFailedJobs
-        # It lasts until the jobs are retried or removed. Cancelled jobs count too.
-        expr: max by (job, path) (zookeeper_queue_jobs{state="failed"}) > 0
-        for: 15m
+        # Cancelled jobs count as failed, and stay. So only growth counts, and the alert ends by itself.
+        expr: max by (job, path) (zookeeper_queue_jobs{state="failed"} - min_over_time(zookeeper_queue_jobs{state="failed"}[30m])) > 0
+        for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The queue {{ $labels.path }} has had failed jobs for 15 minutes"
+          summary: "The queue {{ $labels.path }} has new failed jobs"
       - alert: ZooKeeperClientDisconnected
         expr: zookeeper_client_disconnected > 0
         for: 2m
