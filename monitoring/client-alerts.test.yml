@@ -92,20 +92,20 @@ tests:
   - interval: 1m
     input_series:
       - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/bad",state="failed"}'
-        values: "0+0x9 1+0x20"
+        values: "0+0x19 1+0x20"
       - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/good",state="failed"}'
-        values: "3+0x20 0+0x4 1+0x4"
+        values: "3+0x30 0+0x5 1+0x3"
       - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/cancelled-once",state="failed"}'
-        values: "0 1+0x30"
+        values: "0+0x4 1+0x35"
       - series: 'zookeeper_queue_jobs{job="shop",instance="restarted",path="/cancelled-once",state="failed"}'
-        values: "_x15 1+0x15"
+        values: "_x25 1+0x15"
       - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/again",state="failed"}'
-        values: "9+0x9 2+0x9 3+0x10"
+        values: "9+0x19 2+0x9 3+0x10"
       - series: 'zookeeper_queue_jobs{job="shop",instance="a",path="/good",state="dependent"}'
-        values: "50+0x30"
+        values: "50+1x40"
     alert_rule_test:
       - alertname: ZooKeeperQueueHasFailedJobs
-        eval_time: 30m
+        eval_time: 40m
         exp_alerts:
           - exp_labels: { severity: warning, job: shop, path: /bad }
             exp_annotations: { summary: The queue /bad has new failed jobs }

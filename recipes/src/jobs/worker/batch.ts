@@ -37,9 +37,9 @@ export interface BatchJob<T, Data = Jsonified<T>> extends Job<T, Data> {
 export type BatchHandler<T, Result, Data> = (
   jobs: BatchJob<T, Data>[],
   batch: { readonly signal: AbortSignal },
-  // biome-ignore lint/suspicious/noConfusingVoidType: a handler may return nothing only if a result may be nothing
 ) =>
   | Returned<readonly Returned<Result | Error | PromiseSettledResult<Result | Error>>[]>
+  // biome-ignore lint/suspicious/noConfusingVoidType: a handler may return nothing only if a result may be nothing
   | Returned<Result & void>
   | AnyIfUnknown<Result>;
 
