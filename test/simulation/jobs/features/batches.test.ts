@@ -1,5 +1,5 @@
 /** Workers whose handler gets several jobs. */
-import { of } from 'rxjs';
+import { defer, of } from 'rxjs';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { type BatchJob, type BatchWorkOptions, JobQueue, lockManager } from 'zookeeper-recipes-ts';
 import { numbers } from '../../../support/recipes/queue.fixture.ts';
@@ -75,6 +75,33 @@ describe('a batch', () => {
     expect(batches).toEqual(['b']);
   });
 
+  it.each([
+    ['first', 'a'],
+    ['second', 'b'],
+  ])('starts before its %s job expires, and still has company', async (_, expiring) => {
+    const { run, add, batches, counts, now } = await withBatches({ waitMs: 60_000 });
+    const expiresAt = new Date(now() + 2_000);
+    for (const id of ['a', 'b', 'c']) await add(id, 'ok', id === expiring ? { expiresAt } : {});
+    await run.runFor(1_000);
+    expect([batches, await counts()]).toEqual([['a b c'], { ...NO_JOBS, done: 3 }]);
+  });
+
+  it('fails a job that has expired while all batches were busy', async () => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const world = await withBatches({ size: 2, concurrency: 2, waitMs: 60_000 }, () => promise);
+    const { run, add, addEach, batches, worker, info, outcomes, now, errors } = world;
+    await addEach(['a', 'b']);
+    await add('c', 'ok', { expiresAt: new Date(now() + 2_000) });
+    await run.perform(() => {
+      worker.concurrency = 1;
+    });
+    await run.runFor(3_000);
+    await run.perform(() => resolve());
+    await addEach(['d', 'e']);
+    expect([batches, await outcomes('c'), errors]).toEqual([['a b', 'd e'], ['failed 0'], []]);
+    expect(await info('c')).toMatchObject({ error: { code: 'JOB_EXPIRED' } });
+  });
+
   it.each(['worker', 'queue', 'client'] as const)('waits no longer when the %s closes', async (closed) => {
     const { run, jobs, worker, addEach, batches, counts, now } = await withBatches({ waitMs: 60_000 });
     await addEach(['a', 'b']);
@@ -130,6 +157,64 @@ describe('the outcome', () => {
     await expect(ask((queue) => queue.result('c'))).rejects.toThrow('a batch of 2 jobs has returned a list of 1');
   });
 
+  it('follows the order in which the handler has left its jobs', async () => {
+    const { addEach, info } = await withBatches({}, (jobs) =>
+      jobs.sort((one, other) => other.id.localeCompare(one.id)).map(({ id }) => id),
+    );
+    await addEach(['a', 'b', 'c']);
+    for (const id of ['a', 'b', 'c']) expect(await info(id)).toMatchObject({ state: 'done', result: id });
+  });
+
+  const unmatched: Record<string, (jobs: BatchJob<string>[]) => (BatchJob<string> | undefined)[]> = {
+    pop: (jobs) => [jobs.pop(), jobs.pop()],
+    splice: (jobs) => jobs.splice(0, 1),
+    filter: (jobs) => jobs.filter(({ id }) => id === 'b'),
+    fill: (jobs) => jobs.fill(jobs[1] as BatchJob<string>),
+  };
+
+  it.each(Object.entries(unmatched))("gives no job another's result after %s", async (_, pick) => {
+    const { addEach, ask, outcomes } = await withBatches({}, (jobs) => pick(jobs).map((job) => job?.id));
+    await addEach(['a', 'b']);
+    expect(await outcomes('a', 'b')).toEqual(['done 1', 'done 1']);
+    for (const id of ['a', 'b']) await expect(ask((queue) => queue.result(id))).rejects.toThrow('a batch');
+  });
+
+  const send = async ({ id }: BatchJob<string>) => (id === 'b' ? Promise.reject('refused') : id);
+  const lists: Record<string, Handler> = {
+    promises: (jobs) => jobs.map(send),
+    Observables: (jobs) => jobs.map((job) => defer(() => send(job))),
+    'settled results': (jobs) => Promise.allSettled(jobs.map(send)),
+  };
+
+  it.each(Object.entries(lists))('may be a list of %s, in which a rejection fails its job', async (_, handler) => {
+    const { addEach, info } = await withBatches({ attempts: 1 }, handler);
+    await addEach(['a', 'b']);
+    expect([await info('a'), await info('b')]).toMatchObject([
+      { state: 'done', result: 'a' },
+      { state: 'failed', error: { message: 'refused' } },
+    ]);
+  });
+
+  it('waits for the promises in a list, also in one of the wrong length', async () => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const { run, soon, addEach, outcomes } = await withBatches({}, () => [promise]);
+    await addEach(['a', 'b']);
+    expect(await outcomes('a', 'b')).toEqual(['running 0', 'running 0']);
+    await run.perform(() => resolve());
+    await soon();
+    expect(await outcomes('a', 'b')).toEqual(['done 1', 'done 1']);
+  });
+
+  it.each(Object.entries({ ...lists, errors: () => [new Error('refused')] }))(
+    'of too few %s with a failure is that of a throw',
+    async (_, handler: Handler) => {
+      const { addEach, info } = await withBatches({ attempts: 1 }, (jobs, batch) => handler(jobs.slice(1), batch));
+      await addEach(['a', 'b', 'c']);
+      for (const id of ['a', 'b', 'c'])
+        expect(await info(id)).toMatchObject({ state: 'failed', error: { message: 'refused' } });
+    },
+  );
+
   it('of a throw is a failed attempt for each job, and the last attempts are made alone', async () => {
     const { run, addEach, batches, outcomes } = await withBatches({ retryPauseMs: 0 }, (jobs) => {
       if (jobs.some(({ id }) => id === 'bad')) throw new Error('planned');
@@ -139,6 +224,19 @@ describe('the outcome', () => {
     expect(batches.map((ids) => ids.split(' ').length)).toEqual([3, 3, 1, 1, 1]);
     expect(await outcomes('a', 'bad', 'c')).toEqual(['done 3', 'failed 3', 'done 3']);
   });
+
+  it.each([10, Number.POSITIVE_INFINITY])(
+    'of a bad job holds up the others twice, with %d attempts',
+    async (attempts) => {
+      const retryPauseMs = (attempt: number) => (attempt < 3 ? 0 : 60_000);
+      const { run, addEach, outcomes } = await withBatches({ attempts, retryPauseMs }, (jobs) => {
+        if (jobs.some(({ id }) => id === 'bad')) throw new Error('planned');
+      });
+      await addEach(['a', 'bad', 'c']);
+      await run.runFor(500);
+      expect(await outcomes('a', 'bad', 'c')).toEqual(['done 3', 'delayed 3', 'done 3']);
+    },
+  );
 
   it('of a snooze concerns its job, and all jobs if it is thrown', async () => {
     const { addEach, outcomes, errors } = await withBatches({}, ([job]) => {
@@ -242,6 +340,10 @@ it('the types demand the results that the queue promises', async () => {
   const { run } = await withFeatures();
   const texts = new JobQueue<{ at: Date }, string>(run.client, '/texts');
   texts.workInBatches(async (jobs) => jobs.map((job) => (job.data.at === '' ? job.fail('planned') : job.data.at)));
+  texts.workInBatches((jobs) => jobs.map(async (job) => job.data.at));
+  texts.workInBatches((jobs) => Promise.allSettled(jobs.map(async (job) => job.data.at)));
+  // @ts-expect-error: a number is no text
+  texts.workInBatches((jobs) => Promise.allSettled(jobs.map(async () => 1)));
   // @ts-expect-error: a result is missing
   texts.workInBatches(async () => undefined);
   // @ts-expect-error: a number is no text
