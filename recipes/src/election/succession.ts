@@ -62,18 +62,19 @@ export class Succession {
 
   /** Whether a candidate that was asked must leave the line, and not begin this leadership. Never rejects. */
   passes(leadership: Ownership, closing: AbortSignal): Promise<boolean> {
-    return this.#makesWay(AbortSignal.any([leadership.signal, closing]), (best, now) =>
-      this.#concessions.mayPass(best, now) ? undefined : done(false),
+    return this.#makesWay(AbortSignal.any([leadership.signal, closing]), (now) =>
+      this.#concessions.mayPass(now) ? undefined : done(false),
     );
   }
 
   /** Calls `stepDown` if this leader is to make way. */
   lead(leadership: Ownership, stepDown: () => void): void {
     this.#waiting?.abort();
+    this.#concessions.onTurn(this.#client.clock.now());
     this.#answer = async () => {
       if (!this.isAsked(leadership)) return;
-      const makesWay = await this.#makesWay(leadership.signal, (best, now) => {
-        const waitMs = this.#concessions.waitMs(best, now);
+      const makesWay = await this.#makesWay(leadership.signal, (now) => {
+        const waitMs = this.#concessions.waitMs(now);
         return waitMs > 0 ? sleepFor(waitMs) : undefined;
       });
       if (makesWay) stepDown();
@@ -81,14 +82,15 @@ export class Succession {
     this.#answer();
   }
 
-  /** @param object what to do instead of making way for the best priority in the line, if anything */
-  async #makesWay(signal: AbortSignal, object: (best: number, now: number) => Next<boolean> | undefined) {
+  /** @param object what to do instead of making way for the better ones in the line, if anything */
+  async #makesWay(signal: AbortSignal, object: (now: number) => Next<boolean> | undefined) {
     const [client, { path, priority }] = [this.#client, this.#candidate];
+    const isBetter = (name: string) => priorityOf(name) > priority;
     const step = async (): Promise<Next<boolean>> => {
       const line = await readLine(client, path, { lineName: 'lock-', signal });
-      const [best, now] = [line.reduce((max, name) => Math.max(max, priorityOf(name)), 0), client.clock.now()];
-      const objection = best > priority ? object(best, now) : done(false);
-      if (objection === undefined) this.#concessions.note(best, now);
+      const [better, now] = [line.filter(isBetter), client.clock.now()];
+      const objection = better.length > 0 ? object(now) : done(false);
+      if (objection === undefined) this.#concessions.note(now, better.length, client.zookeeper.sessionTimeoutMs);
       return objection ?? done(true);
     };
     try {
