@@ -7,15 +7,15 @@
  * - A candidate asks only for itself, so it has outlived its wait.
  * - It asks once for each of its znodes, because nobody can join in front of one. It then has no timer and no watch.
  * - The leader is asked last. So those in between know of the request before their turn comes.
- * - It writes only to marked names. Other contenders, such as Java's, would not understand.
+ * - It writes only to those that can make way. At any other contender, such as Java's, it waits until that one is gone.
  */
 
 import { type CuratorFramework, hasCode, joinPath } from 'zookeeper-client-ts';
 import { REPEATABLE } from 'zookeeper-client-ts/internal';
-import { isMarked, lineNameOf, readLine } from '../ownership/contender-names.ts';
+import { readLine } from '../ownership/contender-names.ts';
 import { pauseWhileOpen } from '../waiting/pause.ts';
 import { done, RecipeLoop } from '../waiting/recipe-loop.ts';
-import { priorityOf } from './priority.ts';
+import { canMakeWay, priorityOf } from './priority.ts';
 
 /** How long a candidate waits in line before it asks. */
 const SETTLE_MS = 10_000;
@@ -47,9 +47,10 @@ export async function challenge(client: CuratorFramework, { path, name, signal }
   if (line.slice(ahead.length).some((other) => priorityOf(other) > priority))
     await pauseWhileOpen(client, 2 * expiryMs, signal);
 
-  for (const other of worse.toReversed())
-    if (isMarked(other) && lineNameOf(other) === 'lock-')
-      await retried(() => ask(client, joinPath(path, other), signal));
+  for (const other of worse.toReversed()) {
+    const znode = joinPath(path, other);
+    await (canMakeWay(other) ? retried(() => ask(client, znode, signal)) : client.waitUntilGone(znode, { signal }));
+  }
 }
 
 async function ask(client: CuratorFramework, znode: string, signal: AbortSignal): Promise<void> {

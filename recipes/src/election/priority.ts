@@ -4,7 +4,8 @@
  *
  *     _c_xxxxxxxx-xxxx-8xxx-exxx-<priority as 12 hex digits>-lock-<seq>
  *
- * No random UUID has the variant `e`. A name without it has the priority 0.
+ * No random UUID has the variant `e`. Each candidate of `lead` has it, also with the priority 0, and so promises to make
+ * way. Any other contender has the priority 0, and keeps its place.
  */
 
 import { InvalidArgumentError } from 'zookeeper-client-ts';
@@ -19,8 +20,11 @@ export function checkPriority(priority: number, plainName: string | undefined): 
     throw new InvalidArgumentError('priority', 'a znode with a plainName has no room for it');
 }
 
-export const withPriority = (uuid: string, priority: number): string =>
-  priority === 0 ? uuid : `${uuid.slice(0, 19)}e${uuid.slice(20, 24)}${priority.toString(16).padStart(12, '0')}`;
+export const withPriority = (uuid: string, priority: number | undefined): string =>
+  priority === undefined ? uuid : `${uuid.slice(0, 19)}e${uuid.slice(20, 24)}${priority.toString(16).padStart(12, '0')}`;
 
-export const priorityOf = (name: string): number =>
-  Number.parseInt(/^_c_.{13}-8...-e...-([0-9a-f]{12})-lock-/.exec(name)?.[1] ?? '0', 16);
+const WITH_PRIORITY = /^_c_.{13}-8...-e...-([0-9a-f]{12})-lock-/;
+
+export const priorityOf = (name: string): number => Number.parseInt(WITH_PRIORITY.exec(name)?.[1] ?? '0', 16);
+
+export const canMakeWay = (name: string): boolean => WITH_PRIORITY.test(name);

@@ -5,6 +5,7 @@
  * What must always hold:
  * - Only the line grants a leadership. A priority only makes a candidate leave it, so there are never two leaders.
  * - A request decides nothing: anybody may have written to the znode.
+ * - Nobody makes way if a contender that can't do so stands before all better ones. That one would lead for good.
  * - A candidate without a priority sends nothing and has no timer until it is asked.
  */
 
@@ -15,7 +16,7 @@ import type { Ownership } from '../ownership/ownership.ts';
 import { done, type Next, RecipeLoop, sleepFor } from '../waiting/recipe-loop.ts';
 import { challenge } from './challenge.ts';
 import { Concessions } from './concessions.ts';
-import { priorityOf } from './priority.ts';
+import { canMakeWay, priorityOf } from './priority.ts';
 
 interface Candidate {
   readonly path: string;
@@ -89,7 +90,8 @@ export class Succession {
     const step = async (): Promise<Next<boolean>> => {
       const line = await readLine(client, path, { lineName: 'lock-', signal });
       const [better, now] = [line.filter(isBetter), client.clock.now()];
-      const objection = better.length > 0 ? object(now) : done(false);
+      const next = line.find((name) => isBetter(name) || !canMakeWay(name));
+      const objection = next && isBetter(next) ? object(now) : done(false);
       if (objection === undefined) this.#concessions.note(now, better.length, client.zookeeper.sessionTimeoutMs);
       return objection ?? done(true);
     };
