@@ -38,16 +38,27 @@ export async function challenge(client: CuratorFramework, { path, name, signal }
 
   await pauseWhileOpen(client, SETTLE_MS, signal);
   const line = await retried(() => readLine(client, path, { lineName: 'lock-', signal }));
-  const ahead = line.slice(0, Math.max(0, line.indexOf(name)));
+  const ahead = line.slice(0, Math.max(0, line.indexOf(name))).reverse();
   const worse = ahead.filter((other) => priorityOf(other) < priority);
+  if (worse.length === 0) return;
   const expiryMs = Math.min(client.zookeeper.sessionTimeoutMs, SESSION_MS_MAX) + SETTLE_MS;
   // An equal in front may be this program before a crash. Its znode must expire first, or nobody would lead.
-  if (worse.length < ahead.length) await pauseWhileOpen(client, expiryMs, signal);
+  const endAt = client.clock.now() + expiryMs;
+  try {
+    for (const other of ahead)
+      if (priorityOf(other) >= priority)
+        await client.waitUntilGone(joinPath(path, other), {
+          signal,
+          timeoutMs: Math.max(0, endAt - client.clock.now()),
+        });
+  } catch (error) {
+    if (!hasCode(error, 'OPERATION_TIMEOUT')) throw error;
+  }
   // A better one must get to ask first, also after such a wait. Otherwise there would be two handovers.
   if (line.slice(ahead.length).some((other) => priorityOf(other) > priority))
     await pauseWhileOpen(client, 2 * expiryMs, signal);
 
-  for (const other of worse.toReversed()) {
+  for (const other of worse) {
     const znode = joinPath(path, other);
     await (canMakeWay(other) ? retried(() => ask(client, znode, signal)) : client.waitUntilGone(znode, { signal }));
   }

@@ -21,7 +21,9 @@ export function checkPriority(priority: number, plainName: string | undefined): 
 }
 
 export const withPriority = (uuid: string, priority: number | undefined): string =>
-  priority === undefined ? uuid : `${uuid.slice(0, 19)}e${uuid.slice(20, 24)}${priority.toString(16).padStart(12, '0')}`;
+  priority === undefined
+    ? uuid
+    : `${uuid.slice(0, 19)}e${uuid.slice(20, 24)}${priority.toString(16).padStart(12, '0')}`;
 
 const WITH_PRIORITY = /^_c_.{13}-8...-e...-([0-9a-f]{12})-lock-/;
 
