@@ -49,7 +49,7 @@ export async function challenge(client: CuratorFramework, { path, name, signal }
       if (priorityOf(other) >= priority)
         await client.waitUntilGone(joinPath(path, other), {
           signal,
-          timeoutMs: Math.max(0, endAt - client.clock.now()),
+          timeoutMs: Math.max(1, Math.ceil(endAt - client.clock.now())),
         });
   } catch (error) {
     if (!hasCode(error, 'OPERATION_TIMEOUT')) throw error;
