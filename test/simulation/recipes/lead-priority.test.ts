@@ -10,6 +10,14 @@ const PATH = '/leader';
 const MINUTE = 60_000;
 const untilEnded = (held: Ownership) => new Promise((resolve) => held.onEnd(resolve));
 
+const UNYIELDING: [string, (client: CuratorFramework) => LeaderLatch | LeaderSelector][] = [
+  ['a latch', (client) => new LeaderLatch(client, PATH).start()],
+  [
+    'a selector',
+    (client) => new LeaderSelector(client, PATH, { takeLeadership: (_, held) => untilEnded(held) }).start(),
+  ],
+];
+
 async function setUp() {
   const run = new ClientWorld({ retry: { nextDelayMs: () => 100 }, zooCfg: ['maxSessionTimeout=40000'] });
   await run.runFor(10);
@@ -83,11 +91,24 @@ describe('lead with a priority', () => {
     expect(leaders).toEqual(['a', 'c']);
   });
 
-  it('follows a series of newer versions without a delay', async () => {
+  it('asks as soon as an equal in front is gone', async () => {
     const { run, leaders, join } = await setUp();
+    const a = await join('a', 1);
+    await join('b');
+    await join('c', 1);
+    await run.runFor(30_000);
+    await a.perform(() => a.recipe.close());
+    await run.runFor(100);
+    expect(leaders.at(-1)).toBe('c');
+  });
+
+  it('follows a series of newer versions without a delay, if each has proved itself', async () => {
+    const { run, minutes, leaders, join } = await setUp();
     for (let version = 0; version < 5; version++) {
       await join(`v${version}`, version);
       await run.runFor(11_000);
+      expect(leaders.at(-1)).toBe(`v${version}`);
+      await minutes(15);
     }
     expect(leaders).toEqual(['v0', 'v1', 'v2', 'v3', 'v4']);
   });
@@ -116,13 +137,7 @@ describe('lead with a priority', () => {
     expect([a.recipe.hasLeadership, seen]).toEqual([false, ['a']]);
   });
 
-  it.each([
-    ['a latch', (client) => new LeaderLatch(client, PATH).start()],
-    [
-      'a selector',
-      (client) => new LeaderSelector(client, PATH, { takeLeadership: (_, held) => untilEnded(held) }).start(),
-    ],
-  ])('waits in silence behind %s, and is the next to lead', async (_, program) => {
+  it.each(UNYIELDING)('waits in silence behind %s, and is the next to lead', async (_, program) => {
     const { run, minutes, leaders, start, join } = await setUp();
     const first = await start<LeaderLatch | LeaderSelector>(program);
     await join('a');
@@ -134,6 +149,21 @@ describe('lead with a priority', () => {
     await first.perform(() => first.recipe.close());
     await run.runFor(100);
     expect(leaders).toEqual(['b']);
+  });
+
+  it.each(UNYIELDING)('leads on while %s stands before the better one, even if asked', async (_, program) => {
+    const { run, minutes, leaders, start, join } = await setUp();
+    const a = await join('a', 1);
+    const [own] = run.childrenAt(PATH);
+    const between = await start(program);
+    await join('b', 2);
+    await minutes(5);
+    await a.perform(() => a.client.setData(`${PATH}/${own}`, 'a'));
+    await minutes(5);
+    expect([a.recipe.hasLeadership, leaders]).toEqual([true, ['a']]);
+    await between.perform(() => between.recipe.close());
+    await run.runFor(100);
+    expect(leaders).toEqual(['a', 'b']);
   });
 
   it('leads on when somebody else writes to its znode', async () => {
@@ -222,6 +252,40 @@ describe('a better candidate in a crash loop', () => {
         isLed.push(others.some(({ recipe }) => recipe.hasLeadership));
       }
       expect(isLed.filter(Boolean).length / isLed.length).toBeGreaterThanOrEqual(share);
+    },
+  );
+
+  it.each([
+    ['3 instances', { instances: 3, rises: false }],
+    ['20 instances', { instances: 20, rises: false }],
+    ['a higher priority at each start', { instances: 1, rises: true }],
+  ])(
+    'with %s blocks the line for one session each, and the others lead ever longer',
+    { tags: ['long'] },
+    async (_, { instances, rises }) => {
+      const { run, join } = await setUp();
+      const others = [await join('a'), await join('b')];
+      let starts = 0;
+      const restart = () => join('crashing', rises ? ++starts : 1);
+      const crashing: Awaited<ReturnType<typeof restart>>[] = [];
+      while (crashing.length < instances) crashing.push(await restart());
+      /** In ms, with and without a leader by turns. */
+      const spans: number[] = [];
+      for (let since = run.world.nowMs; spans.length < 7 && run.world.nowMs < 90 * MINUTE;) {
+        await run.runFor(1_000);
+        for (const [index, { recipe, kill }] of crashing.entries()) {
+          if (!recipe.hasLeadership) continue;
+          kill();
+          crashing[index] = await restart();
+        }
+        if (others.some(({ recipe }) => recipe.hasLeadership) === (spans.length % 2 === 0)) continue;
+        spans.push(run.world.nowMs - since);
+        since = run.world.nowMs;
+      }
+      const [, gap1, led1, gap2, led2, gap3, led3] = spans;
+      // A session ends at the server's next tick, and we look once a second.
+      expect(Math.max(gap1, gap2, gap3)).toBeLessThanOrEqual(instances * 42_000 + 2_000);
+      expect(Math.min(led1, led2 / 2, led3 / 4)).toBeGreaterThan(MINUTE - 2_000);
     },
   );
 });
