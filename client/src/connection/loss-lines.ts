@@ -17,6 +17,9 @@ export interface Loss {
   readonly why: string;
 }
 
+/** The one cause after which a lock is still taken. */
+export const PAST_HOLD_LIMIT = 'past maxHoldMs';
+
 /** A client that reconnects at once learns within this time that its session has ended. */
 const GATHER_MS = 500;
 /** A line names so many of each kind, and counts the others. */
@@ -71,8 +74,8 @@ export class LossLines {
       if (++ofKind.count <= NAMES_MAX) ofKind.names.push(name);
     }
     for (const [why, kinds] of causes) {
-      const lost = [...(whySession === undefined ? [] : ['the session']), ...toPhrases(kinds)];
-      log(this.#logger, 'warn', `lost ${lost.join(' and ')}: ${why}`);
+      const lost = [...(whySession === undefined ? [] : ['the session']), ...toPhrases(kinds)].join(' and ');
+      log(this.#logger, 'warn', why === PAST_HOLD_LIMIT ? `held ${lost} ${why}` : `lost ${lost}: ${why}`);
     }
   };
 

@@ -266,9 +266,9 @@ const SCENARIOS: Record<string, readonly Scenario[]> = {
   'hold-limit': [
     {
       shows: 'stops its work at the limit, and reports that it is unfinished',
-      stderr: /^zookeeper:framework lost the lock \/locks\/export: maxHoldMs has passed\n$/,
+      stderr: /^zookeeper:framework held the lock \/locks\/export past maxHoldMs\n$/,
       async run({ finish }) {
-        expect(await finish()).toMatch(/^not exported: OwnershipLostError: .* maxHoldMs has passed\n$/);
+        expect(await finish()).toMatch(/^not exported: OwnershipLostError: .* is held past maxHoldMs\n$/);
       },
     },
   ],
