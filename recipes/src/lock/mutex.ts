@@ -35,7 +35,7 @@ import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
 import { Contender } from '../ownership/contender.ts';
 import { lineNameOf, readLine } from '../ownership/contender-names.ts';
-import { checkMaxHold, type HoldOptions, limitHold } from '../ownership/hold-limit.ts';
+import { checkMaxHold, type HoldOptions, inheritLimit, limitHold } from '../ownership/hold-limit.ts';
 import { Line } from '../ownership/line.ts';
 import { type NamingOptions, namingOf } from '../ownership/naming.ts';
 import type { OwnedZnode } from '../ownership/owned-znode.ts';
@@ -279,17 +279,17 @@ export class FairLock extends Listenable<LockEvents> implements InterProcessLock
     const own = this.holdOf(reentry.owner);
     const grant = grantOf(own);
     if (own === undefined || grant === undefined)
-      return this.#options.placeFor?.(reentry)?.then((place) => this.#grantAtOnce(place, askedAt));
+      return this.#options.placeFor?.(reentry)?.then((place) => this.#grantAtOnce(place, askedAt, reentry.owner));
     if (!inside.isValid(own)) throw own.signal.reason;
     const again = grant.znode.share();
     grant.log?.addHandle(again);
-    if (own.holdEnd !== undefined) limitHold(this.#client, again, own.holdEnd - this.#client.clock.now());
+    inheritLimit(this.#client, again, own);
     return Promise.resolve(this.#note(again, new LockGrant(grant.znode, this, grant.log)));
   }
 
-  async #grantAtOnce(place: OwnedZnode, askedAt: number): Promise<Ownership> {
+  async #grantAtOnce(place: OwnedZnode, askedAt: number, owner: Ownership | undefined): Promise<Ownership> {
     const granted = place.grant();
-    if (granted !== undefined) return this.#noteWon(place, granted, askedAt);
+    if (granted !== undefined) return inheritLimit(this.#client, this.#noteWon(place, granted, askedAt), owner);
     await place.delete().catch(this.#report);
     throw new OwnershipLostError(place.path, 'LOST');
   }

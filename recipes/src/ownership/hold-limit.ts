@@ -4,7 +4,7 @@
  *
  * What must always hold:
  * - The limit never releases a lock. Only the holder knows when its work has stopped.
- * - A handle that re-enters ends no later than its owner's limit.
+ * - A handle that re-enters or downgrades ends no later than its owner's limit.
  * - Work under a limit does not count as finished if its signal may have stopped it.
  */
 
@@ -39,6 +39,12 @@ export function limitHold({ clock }: CuratorFramework, held: Ownership, ms = Inf
   // A loss that nobody has noticed yet is the better reason.
   const timer = startLimit(clock, Math.max(ms, 0), () => held.end(inside.doubtOf(held) ?? 'HELD_TOO_LONG'));
   held.onEnd(() => timer.cancel());
+}
+
+/** Ends `held` no later than the limit of the handle by which it has entered. */
+export function inheritLimit(client: CuratorFramework, held: Ownership, owner: Ownership | undefined): Ownership {
+  if (owner?.holdEnd !== undefined) limitHold(client, held, owner.holdEnd - client.clock.now());
+  return held;
 }
 
 /**
