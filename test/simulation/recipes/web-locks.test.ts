@@ -1,6 +1,7 @@
 /** `lockManager` against the W3C text, on a server in simulated time. */
 import { of } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { NoAuthError } from 'zookeeper-client-ts';
 import { internalsOf, toHex } from 'zookeeper-client-ts/internal';
 import { InterProcessMutex, InterProcessReadWriteLock, lockManager } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
@@ -171,6 +172,20 @@ describe('query', () => {
     await run.runFor(100);
     const data = Buffer.from(internalsOf(run.other).lockData).toString();
     expect(await run.perform(() => locks.query())).toMatchObject({ held: [{ data }], pending: [{ data: 'web-1:7' }] });
+  });
+
+  it('lists a contender that it may not read, with empty data', async () => {
+    const { run, locks, hold } = await start();
+    await hold('a');
+    const [holder] = run.childrenAt('/locks/a');
+    await hold('a');
+    const { held, pending } = await run.perform(() => locks.query());
+    // Older Apache servers give the Stat to anybody. Ours refuses that too, so an ACL won't do here.
+    const getData = run.client.getData.bind(run.client);
+    vi.spyOn(run.client, 'getData').mockImplementation((path, options) =>
+      path.endsWith(holder) ? Promise.reject(new NoAuthError('not permitted')) : getData(path, options),
+    );
+    expect(await run.perform(() => locks.query())).toEqual({ held: [{ ...held[0], data: '' }], pending });
   });
 
   it('returns every name as it was given, and no two names share a lock', async () => {
