@@ -133,6 +133,32 @@ describe.each(['mutex', 'multi lock'])('a call that re-enters a %s', (name) => {
   });
 });
 
+it("ends a downgraded reader at its writer's limit", async () => {
+  const { run } = await start();
+  const { readLock, writeLock } = new InterProcessReadWriteLock(run.client, '/l');
+  const owner = await run.perform(() => writeLock.acquire(LIMIT));
+  await run.runFor(500);
+  const reader = await run.perform(() => readLock.acquire({ owner }));
+  await run.perform(() => owner.release());
+  expect(reader.isHeld()).toBe(true);
+  await run.runFor(550);
+  expect(reader.signal.reason).toMatchObject(TOO_LONG);
+});
+
+it('says in the error and in the log that the lock is still held', async () => {
+  const lines: string[] = [];
+  const note = (...parts: unknown[]) => void lines.push(parts.filter((part) => typeof part === 'string').join());
+  const run = await connected({ logger: { debug() {}, info() {}, warn: note, error: note } });
+  const request = () => HOLDERS.request(run.client, untilAborted, LIMIT);
+  await expect(run.perform(request)).rejects.toThrow(/^\/l\/\S+ is held past maxHoldMs$/);
+  expect(lines).toEqual([expect.stringMatching(/holds lock \/l \(token \d+\) past maxHoldMs/)]);
+});
+
+it('is refused by lockManager itself', async () => {
+  const { run } = await start();
+  expect(() => Reflect.apply(lockManager, undefined, [run.client, '/l', LIMIT])).toThrow('request(name, { maxHoldMs }');
+});
+
 it('ends a mutex that the holder of a semaphore mutex has entered', async () => {
   const { run } = await start();
   const owner = await run.perform(() => LOCKS['semaphore mutex'](run.client).acquire(LIMIT));
