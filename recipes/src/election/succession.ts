@@ -5,6 +5,7 @@
  * What must always hold:
  * - Only the line grants a leadership. A priority only makes a candidate leave it, so there are never two leaders.
  * - A request decides nothing: anybody may have written to the znode.
+ * - Nobody makes way if a contender that can't do so stands before all better ones. That one would lead for good.
  * - A candidate without a priority sends nothing and has no timer until it is asked.
  */
 
@@ -15,7 +16,7 @@ import type { Ownership } from '../ownership/ownership.ts';
 import { done, type Next, RecipeLoop, sleepFor } from '../waiting/recipe-loop.ts';
 import { challenge } from './challenge.ts';
 import { Concessions } from './concessions.ts';
-import { priorityOf } from './priority.ts';
+import { canMakeWay, priorityOf } from './priority.ts';
 
 interface Candidate {
   readonly path: string;
@@ -62,18 +63,19 @@ export class Succession {
 
   /** Whether a candidate that was asked must leave the line, and not begin this leadership. Never rejects. */
   passes(leadership: Ownership, closing: AbortSignal): Promise<boolean> {
-    return this.#makesWay(AbortSignal.any([leadership.signal, closing]), (best, now) =>
-      this.#concessions.mayPass(best, now) ? undefined : done(false),
+    return this.#makesWay(AbortSignal.any([leadership.signal, closing]), (now) =>
+      this.#concessions.mayPass(now) ? undefined : done(false),
     );
   }
 
   /** Calls `stepDown` if this leader is to make way. */
   lead(leadership: Ownership, stepDown: () => void): void {
     this.#waiting?.abort();
+    this.#concessions.onTurn(this.#client.clock.now());
     this.#answer = async () => {
       if (!this.isAsked(leadership)) return;
-      const makesWay = await this.#makesWay(leadership.signal, (best, now) => {
-        const waitMs = this.#concessions.waitMs(best, now);
+      const makesWay = await this.#makesWay(leadership.signal, (now) => {
+        const waitMs = this.#concessions.waitMs(now);
         return waitMs > 0 ? sleepFor(waitMs) : undefined;
       });
       if (makesWay) stepDown();
@@ -81,14 +83,16 @@ export class Succession {
     this.#answer();
   }
 
-  /** @param object what to do instead of making way for the best priority in the line, if anything */
-  async #makesWay(signal: AbortSignal, object: (best: number, now: number) => Next<boolean> | undefined) {
+  /** @param object what to do instead of making way for the better ones in the line, if anything */
+  async #makesWay(signal: AbortSignal, object: (now: number) => Next<boolean> | undefined) {
     const [client, { path, priority }] = [this.#client, this.#candidate];
+    const isBetter = (name: string) => priorityOf(name) > priority;
     const step = async (): Promise<Next<boolean>> => {
       const line = await readLine(client, path, { lineName: 'lock-', signal });
-      const [best, now] = [line.reduce((max, name) => Math.max(max, priorityOf(name)), 0), client.clock.now()];
-      const objection = best > priority ? object(best, now) : done(false);
-      if (objection === undefined) this.#concessions.note(best, now);
+      const [better, now] = [line.filter(isBetter), client.clock.now()];
+      const next = line.find((name) => isBetter(name) || !canMakeWay(name));
+      const objection = next && isBetter(next) ? object(now) : done(false);
+      if (objection === undefined) this.#concessions.note(now, better.length, client.zookeeper.sessionTimeoutMs);
       return objection ?? done(true);
     };
     try {
