@@ -26,7 +26,7 @@ export interface BatchJob<T, Data = Jsonified<T>> extends Job<T, Data> {
 }
 
 /**
- * Does a batch of jobs. It returns nothing, or a list with a result for each job, in the order in which it leaves `jobs`.
+ * Does a batch of jobs. It returns nothing, or a list with a result for each job, in their order. `jobs` is frozen, because of that.
  * Promises in that list are awaited, and it may come from `Promise.allSettled`. An `Error` or a rejection fails its job.
  * If the handler throws, the attempts of all jobs have failed. Of an Observable, the last value counts.
  *
@@ -35,7 +35,7 @@ export interface BatchJob<T, Data = Jsonified<T>> extends Job<T, Data> {
  * @inline
  */
 export type BatchHandler<T, Result, Data> = (
-  jobs: BatchJob<T, Data>[],
+  jobs: readonly BatchJob<T, Data>[],
   batch: { readonly signal: AbortSignal },
 ) =>
   | Returned<readonly Returned<Result | Error | PromiseSettledResult<Result | Error>>[]>
@@ -103,8 +103,8 @@ export class Batch<T, Result> {
         return signalOf();
       },
     };
-    const given = jobs.map((running) => this.#toBatchJob(running));
-    const work = async () => this.#toResults(await runWork(() => handler(given, batch), this), given);
+    const given = Object.freeze(jobs.map((running) => this.#toBatchJob(running)));
+    const work = async () => this.#toResults(await runWork(() => handler(given, batch), this));
     const timed = {
       describe: () => `the batch of ${first.describe()}`,
       isOver: () => jobs.every((job) => job.isOver()),
@@ -145,21 +145,16 @@ export class Batch<T, Result> {
   /**
    * Waits for the work in a returned list. Handlers often return what their last call has returned, so a list that does
    * not fit fails the jobs only if it holds a failure.
-   * @param left the handler's list of jobs, which it may have changed
    */
-  async #toResults(returned: unknown, left: readonly BatchJob<T>[]): Promise<Results> {
+  async #toResults(returned: unknown): Promise<Results> {
     if (!Array.isArray(returned)) return undefined;
-    const { length } = this.#jobs;
-    const order = new Set<object>(left);
-    const isWhole = left.length === length && this.#jobs.every(({ job }) => order.has(job));
+    const jobs = this.#jobs;
     const awaited = await Promise.allSettled(Array.from(returned, (entry) => runWork(() => entry, this)));
-    const entries = awaited.map(toEntry);
-    if (isWhole && entries.length === length)
-      return new Map(order.values().map((job, index) => [job, entries[index] as Entry]));
+    const isSettled = awaited.every((entry) => entry.status === 'fulfilled' && isSettledResult(entry.value));
+    const entries = awaited.map((entry) => toEntry(entry, isSettled));
+    if (entries.length === jobs.length) return new Map(jobs.map(({ job }, index) => [job, entries[index] as Entry]));
     for (const entry of entries) if (entry.status === 'rejected') throw entry.reason;
-    const problem = isWhole
-      ? `a batch of ${length} jobs has returned a list of ${entries.length}: return a result for each job, or nothing`
-      : 'a batch has returned results, but jobs were taken out of its list or put in: change a copy of the list';
+    const problem = `a batch of ${jobs.length} jobs has returned a list of ${entries.length}: return a result for each job, or nothing`;
     return new InvalidArgumentError('result', problem);
   }
 
@@ -206,8 +201,11 @@ export class Batch<T, Result> {
   }
 }
 
-function toEntry(awaited: Entry): Entry {
-  const entry = awaited.status === 'fulfilled' && isSettledResult(awaited.value) ? awaited.value : awaited;
+/** @param isSettled whether the whole list has the form of `Promise.allSettled` */
+function toEntry(awaited: Entry, isSettled: boolean): Entry {
+  const inner = isSettled && awaited.status === 'fulfilled' ? (awaited.value as Entry) : undefined;
+  // A program's own verdict may have this form too, but its reason is a text.
+  const entry = inner !== undefined && (inner.status === 'fulfilled' || isRealError(inner.reason)) ? inner : awaited;
   return entry.status === 'fulfilled' && isRealError(entry.value) ? { status: 'rejected', reason: entry.value } : entry;
 }
 

@@ -157,29 +157,34 @@ describe('the outcome', () => {
     await expect(ask((queue) => queue.result('c'))).rejects.toThrow('a batch of 2 jobs has returned a list of 1');
   });
 
-  it('follows the order in which the handler has left its jobs', async () => {
-    const { addEach, info } = await withBatches({}, (jobs) =>
-      jobs.sort((one, other) => other.id.localeCompare(one.id)).map(({ id }) => id),
-    );
-    await addEach(['a', 'b', 'c']);
-    for (const id of ['a', 'b', 'c']) expect(await info(id)).toMatchObject({ state: 'done', result: id });
-  });
+  it.each(['sort', 'reverse', 'pop'] as const)(
+    "gives no job another's result: %s fails the attempt",
+    async (method) => {
+      const { addEach, info } = await withBatches({ attempts: 1 }, (jobs) => {
+        (jobs as BatchJob<string>[])[method]();
+        return jobs.map(({ id }) => id);
+      });
+      await addEach(['a', 'b']);
+      for (const id of ['a', 'b'])
+        expect(await info(id)).toMatchObject({ state: 'failed', error: { name: 'TypeError' } });
+    },
+  );
 
-  const unmatched: Record<string, (jobs: BatchJob<string>[]) => (BatchJob<string> | undefined)[]> = {
-    pop: (jobs) => [jobs.pop(), jobs.pop()],
-    splice: (jobs) => jobs.splice(0, 1),
-    filter: (jobs) => jobs.filter(({ id }) => id === 'b'),
-    fill: (jobs) => jobs.fill(jobs[1] as BatchJob<string>),
-  };
-
-  it.each(Object.entries(unmatched))("gives no job another's result after %s", async (_, pick) => {
-    const { addEach, ask, outcomes } = await withBatches({}, (jobs) => pick(jobs).map((job) => job?.id));
+  it('is not matched with the jobs if it leaves one out', async () => {
+    const { addEach, ask, outcomes } = await withBatches({}, (jobs) => jobs.slice(1).map(({ id }) => id));
     await addEach(['a', 'b']);
     expect(await outcomes('a', 'b')).toEqual(['done 1', 'done 1']);
     for (const id of ['a', 'b']) await expect(ask((queue) => queue.result(id))).rejects.toThrow('a batch');
   });
 
-  const send = async ({ id }: BatchJob<string>) => (id === 'b' ? Promise.reject('refused') : id);
+  it('may be a verdict that looks like a settled result', async () => {
+    const verdict = { status: 'rejected', reason: 'fraud' };
+    const { addEach, info } = await withBatches({}, (jobs) => jobs.map(() => verdict));
+    await addEach(['a']);
+    expect(await info('a')).toMatchObject({ state: 'done', result: verdict });
+  });
+
+  const send = async ({ id }: BatchJob<string>) => (id === 'b' ? Promise.reject(new Error('refused')) : id);
   const lists: Record<string, Handler> = {
     promises: (jobs) => jobs.map(send),
     Observables: (jobs) => jobs.map((job) => defer(() => send(job))),

@@ -234,6 +234,23 @@ describe('an input that will never be done', () => {
     expect(await stateOf('last')).toBe('done');
   });
 
+  it('leaves the jobs of a key in their order at retryAll', async () => {
+    const { serve, add, ask, fail, finish, started } = await withGraph();
+    await serve({ attempts: 1, concurrency: 3 });
+    await add('input', 'hold');
+    await add('first', 'hold', { key: 'k' });
+    await add('second', 'ok', { key: 'k', after: ['input'] });
+    await add('third', 'hold', { key: 'k' });
+    for (const id of ['input', 'first', 'third']) await fail(id);
+    await ask((queue) => queue.retryAll('failed'));
+    for (const id of ['first', 'input']) await finish(id);
+    expect(
+      started()
+        .slice(3)
+        .filter((id) => id !== 'input'),
+    ).toEqual(['first', 'second', 'third']);
+  });
+
   it('is one whose queue is destroyed', async () => {
     const { run, add, addBook, ask, books, book } = await withGraph();
     await add('a');
