@@ -24,20 +24,18 @@ export interface ExpiriesOptions<T> {
 export class Expiries<T> {
   readonly #scope: MaintenanceScope;
   readonly #options: ExpiriesOptions<T>;
-  readonly #wake: () => void;
-  #index: TicketIndex | undefined;
+  readonly #index: TicketIndex;
 
   constructor(scope: MaintenanceScope, options: ExpiriesOptions<T>, wake: () => void) {
     this.#scope = scope;
     this.#options = options;
-    this.#wake = wake;
+    const { path, partitions } = scope.layout;
+    // The worker may have joined before the queue was extended.
+    this.#index = new TicketIndex(scope.client, new JobLayout(path, partitions, 3), 'expiring', wake);
   }
 
   async step(): Promise<Next<never>> {
-    const { client, layout, view, commits } = this.#scope;
-    if (!view.hasLayout3) return SLEEP;
-    // The worker may have joined before the queue was extended.
-    this.#index ??= new TicketIndex(client, new JobLayout(layout.path, layout.partitions, 3), 'expiring', this.#wake);
+    const { view, commits } = this.#scope;
     const index = this.#index;
     await index.follow(isAmongFirst(view) ? index.folders : []);
     if (await index.listSome()) return AGAIN;
@@ -56,7 +54,7 @@ export class Expiries<T> {
   }
 
   close(): void {
-    this.#index?.close();
+    this.#index.close();
   }
 
   #waitMsFor({ first }: TicketFolder): number {

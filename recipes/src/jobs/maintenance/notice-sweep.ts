@@ -42,7 +42,7 @@ export class NoticeSweep {
 
   async step(): Promise<Next<never>> {
     const { client, layout, view, signal } = this.#scope;
-    if (!view.hasLayout3 || !isAmongFirst(view)) return SLEEP;
+    if (!isAmongFirst(view)) return SLEEP;
     const waitMs = this.#lookAt - client.clock.now();
     if (waitMs > 0) return sleepFor(Math.ceil(waitMs));
     const { sources } = layout.graph;

@@ -105,6 +105,7 @@ const isAstray = ({ state, ticket }: Seen): boolean => state === 'blocked' && ti
 
 async function* listAll(reader: Reader, layout: JobLayout): AsyncGenerator<Seen> {
   for (const state of ORDER) {
+    if (state === 'dependent' && layout.version < 3) continue;
     const filled = await filledFolders(reader, state === 'running' ? [layout.running] : layout.foldersOf(state));
     const read = state === 'waiting' || state === 'blocked' || state === 'dependent' ? readTicket : readPrefixed;
     while (filled.length > 0) {
