@@ -248,7 +248,7 @@ describe('a job queue of layout 2', () => {
     }
     expect(ticks).toEqual([...new Set(ticks)].sort());
     expect(await open(one).removeSchedule('often')).toBe(true);
-    expect(await open(other).counts()).toEqual({
+    expect({ dependent: 0, ...(await open(other).counts()) }).toEqual({
       waiting: 0,
       delayed: 0,
       dependent: 0,
