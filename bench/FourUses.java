@@ -1,6 +1,6 @@
 /**
- * Curator's side of `recipes.ts`: java -cp CURATOR FourUses.java HOSTS ROOT TREE. It prints `row<TAB>figure`. Keep it in
- * step with `recipes-process.ts`. With a lock path, Curator's queue delivers at least once.
+ * Curator's side of `recipes.ts`: java -cp CURATOR FourUses.java HOSTS ROOT TREE full|short. It prints `row<TAB>figure`.
+ * Keep it in step with `recipes-process.ts`. With a lock path, Curator's queue delivers at least once.
  */
 import java.util.ArrayList;
 import java.util.Collections;
@@ -25,7 +25,8 @@ import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.ExponentialBackoffRetry;
 
 class FourUses {
-  static final int ITEMS = 1000;
+  static boolean isShort;
+  static int items, turns, settleMs;
   static final ExecutorService THREADS = Executors.newCachedThreadPool();
   static final QueueSerializer<String> TEXT = new QueueSerializer<>() {
     public byte[] serialize(String text) { return text.getBytes(); }
@@ -37,6 +38,11 @@ class FourUses {
 
   public static void main(String[] args) throws Exception {
     String root = args[1], tree = args[2];
+    isShort = args[3].equals("short");
+    items = isShort ? 200 : 1000;
+    turns = isShort ? 6 : 100;
+    settleMs = isShort ? 400 : 10;
+    int locksMs = isShort ? 5000 : 2000;
     List<CuratorFramework> all = new ArrayList<>();
     for (int i = 0; i < 8; i++) {
       CuratorFramework client = CuratorFrameworkFactory.newClient(args[0], new ExponentialBackoffRetry(1000, 3));
@@ -46,21 +52,19 @@ class FourUses {
     }
     first = all.get(0);
     second = all.get(1);
-    locksPerSecond(all, root + "/warm", 3000);
-    locksPerSecond(List.of(first), root + "/warm", 3000);
-    say("a mutex, one client, per second", locksPerSecond(List.of(first), root + "/one", 2000));
-    say("a mutex, eight clients, per second", locksPerSecond(all, root + "/eight", 2000));
+    if (!isShort) locksPerSecond(all, root + "/warm", 3000);
+    if (!isShort) locksPerSecond(List.of(first), root + "/warm", 3000);
+    say("a mutex, one client, per second", locksPerSecond(List.of(first), root + "/one", locksMs));
+    say("a mutex, eight clients, per second", locksPerSecond(all, root + "/eight", locksMs));
     say("from a leader's close to the next leader, ms", handOverMs(root + "/leader"));
-    itemsPerSecond(List.of(first), root + "/q0");
+    if (!isShort) itemsPerSecond(List.of(first), root + "/q0");
     say("a queue, one consumer, per second", itemsPerSecond(List.of(first), root + "/q1"));
     say("a queue, eight consumers, per second", itemsPerSecond(all, root + "/q8"));
     say("from put to the consumer, ms", deliveryMs(root + "/q"));
-    say("from put to the start, seven consumers that work, ms", startMs(all.subList(1, 8), root + "/q7"));
+    if (!isShort) say("from put to the start, seven consumers that work, ms", startMs(all.subList(1, 8), root + "/q7"));
     say("from a write to the subscriber, ms", changeMs(root + "/value"));
     loadMs(tree);
-    double loadMs = loadMs(tree);
-    say("a cache loads 20,000 znodes, ms", loadMs);
-    say("the same with smallValues, ms", loadMs);
+    say("a cache loads 20,000 znodes, ms", loadMs(tree));
     for (CuratorFramework client : all) client.close();
     System.exit(0);
   }
@@ -89,10 +93,10 @@ class FourUses {
     LeaderLatch leader = new LeaderLatch(first, path);
     leader.start();
     leader.await();
-    for (int turn = 1; turn <= 100; turn++) {
+    for (int turn = 1; turn <= turns; turn++) {
       LeaderLatch next = new LeaderLatch(turn % 2 == 0 ? first : second, path);
       next.start();
-      Thread.sleep(20);
+      Thread.sleep(2 * settleMs);
       double startedAt = now();
       leader.close();
       next.await();
@@ -105,16 +109,18 @@ class FourUses {
 
   static double itemsPerSecond(List<CuratorFramework> clients, String path) throws Exception {
     try (DistributedQueue<String> producer = queueOf(first, path, null)) {
-      for (int item = 0; item < ITEMS; item++) producer.put("item");
+      Callable<Void> put = () -> { producer.put("item"); return null; };
+      if (isShort) for (Future<Void> each : THREADS.invokeAll(Collections.nCopies(items, put))) each.get();
+      else for (int item = 0; item < items; item++) put.call();
     }
-    CountDownLatch left = new CountDownLatch(ITEMS);
+    CountDownLatch left = new CountDownLatch(items);
     List<DistributedQueue<String>> consumers = new ArrayList<>();
     double startedAt = now();
     for (CuratorFramework client : clients) consumers.add(queueOf(client, path, text -> left.countDown()));
     left.await();
     double tookMs = now() - startedAt;
     for (DistributedQueue<String> consumer : consumers) consumer.close();
-    return 1000 * ITEMS / tookMs;
+    return 1000 * items / tookMs;
   }
 
   static double deliveryMs(String path) throws Exception {
@@ -122,8 +128,8 @@ class FourUses {
     List<Double> took = new ArrayList<>();
     try (DistributedQueue<String> consumer = queueOf(second, path, text -> arrivals.release());
         DistributedQueue<String> producer = queueOf(first, path, null)) {
-      for (int item = 0; item < 200; item++) {
-        Thread.sleep(10);
+      for (int item = 0; item < 2 * turns; item++) {
+        Thread.sleep(settleMs);
         double startedAt = now();
         producer.put("item");
         arrivals.acquire();
@@ -167,14 +173,14 @@ class FourUses {
       cache.listenable().addListener((type, before, after) -> arrivals.release());
       cache.start();
       arrivals.acquire();
-      for (int write = 0; write < 2000; write++) {
+      for (int write = 0; write < (isShort ? 20 : 2000); write++) {
         double startedAt = now();
         first.setData().forPath(path, ("v" + write).getBytes());
         arrivals.acquire();
         took.add(now() - startedAt);
       }
     }
-    return median(took.subList(1000, 2000));
+    return median(took.subList(took.size() / 2, took.size()));
   }
 
   static double loadMs(String path) throws Exception {

@@ -1,9 +1,7 @@
 /** The round trips of `jobs.ts`. Behind a slow link, the time of a call tells their number, however busy the machine is. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
 import { Contestant, type Server } from './jobs-rounds.ts';
 import type { SystemName } from './jobs-systems.ts';
+import { startRelay } from './relay.ts';
 
 const ROUND_TRIP_MS = 60;
 const KEY_LOAD = { workers: 1, concurrency: 1, jobs: 15, key: 'one' };
@@ -17,18 +15,12 @@ export interface Trips {
 }
 
 export async function roundTripsOf(system: SystemName, { port }: Server): Promise<Trips> {
-  const program = fileURLToPath(new URL('slow-link.js', import.meta.url));
-  const link = spawn(process.execPath, [program, `${port}`, `${ROUND_TRIP_MS / 2}`]);
-  try {
-    const linkPort = Number(`${(await once(link.stdout, 'data'))[0]}`);
-    await using contestant = await Contestant.start(system, { port: linkPort }, KEY_LOAD);
-    const toTrips = (ms: number) => Math.round(ms / ROUND_TRIP_MS);
-    return {
-      nextOfKey: toTrips((await contestant.drain(KEY_LOAD)).gapMs),
-      addWithId: toTrips(await contestant.time((producer, call) => producer.add({ ms: 0 }, `id-${call}`))),
-      counts: toTrips(await contestant.time((producer) => producer.counts())),
-    };
-  } finally {
-    link.kill();
-  }
+  using link = await startRelay([port], { tripMs: ROUND_TRIP_MS });
+  await using contestant = await Contestant.start(system, { port: link.portFor(port) }, KEY_LOAD);
+  const toTrips = (ms: number) => Math.round(ms / ROUND_TRIP_MS);
+  return {
+    nextOfKey: toTrips((await contestant.drain(KEY_LOAD)).gapMs),
+    addWithId: toTrips(await contestant.time((producer, call) => producer.add({ ms: 0 }, `id-${call}`))),
+    counts: toTrips(await contestant.time((producer) => producer.counts())),
+  };
 }

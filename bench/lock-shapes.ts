@@ -4,8 +4,8 @@
  */
 import { ClientProcesses, median, printTable } from './rates.ts';
 import type { Shape } from './rates-process.ts';
+import { ROUND_TRIP_MS, startRelay } from './relay.ts';
 import { MeasuredServer } from './servers.ts';
-import { ROUND_TRIP_MS, startSlowLink } from './slow-link-start.ts';
 
 const PROCESSES = 8;
 const ROUND_MS = 500;
@@ -89,9 +89,9 @@ async function startSide(
   port: number,
   znodeCount: Side['znodeCount'],
 ): Promise<Side & AsyncDisposable> {
-  const link = await startSlowLink(port);
+  const link = await startRelay([port], { tripMs: ROUND_TRIP_MS });
   const near = await ClientProcesses.start(system, port, PROCESSES);
-  const far = await ClientProcesses.start(system, link.port, 1);
+  const far = await ClientProcesses.start(system, link.portFor(port), 1);
   await near.send(PROCESSES, { kind: 'shape', names: 'known', callers: 20, ms: WARM_UP_MS });
   return {
     near,

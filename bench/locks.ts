@@ -11,8 +11,8 @@ import { rolldown } from 'rolldown';
 import { printShapes } from './lock-shapes.ts';
 import { ClientProcesses, median, printTable, runRound, startPeer } from './rates.ts';
 import type { SystemName } from './rates-systems.ts';
+import { ROUND_TRIP_MS, startRelay } from './relay.ts';
 import { MeasuredServer } from './servers.ts';
-import { ROUND_TRIP_MS, startSlowLink } from './slow-link-start.ts';
 
 const FORMS = ['by hand', 'by hand, with a read', 'ours', 'using', 'lockManager', 'Redis'] as const;
 const TITLES: Partial<Record<SystemName, string>> = { ours: 'acquire', Redis: 'redlock' };
@@ -77,8 +77,8 @@ async function printForms(redis: Awaited<ReturnType<typeof startPeer>>, rounds: 
 
 /** Eight processes contend for one lock, behind a slow link. */
 async function handOverRoundTrips(form: SystemName, port: number): Promise<number> {
-  using link = await startSlowLink(port);
-  await using clients = await ClientProcesses.start(form, link.port, CONTENDED.processes);
+  using link = await startRelay([port], { tripMs: ROUND_TRIP_MS });
+  await using clients = await ClientProcesses.start(form, link.portFor(port), CONTENDED.processes);
   await runRound({ ...CONTENDED, roundMs: 1_000 }, {}, clients);
   return 1000 / (await runRound(CONTENDED, {}, clients)).rate / ROUND_TRIP_MS;
 }

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { toPropertyValue } from 'zookeeper-protocol-ts/internal';
 import { CutLinks } from './cut-links.ts';
 import type { LoadTarget } from './load-program.ts';
+import { type Relay, startRelay } from './relay.ts';
 import { ask, launch, type Make, usageOf } from './servers.ts';
 
 /** Below the range of ephemeral ports, so that a killed server finds its ports free again. */
@@ -90,6 +91,8 @@ export class MeasuredEnsemble implements AsyncDisposable {
   readonly #members: readonly Member[];
   /** Only if it was started with `canBeCut`. */
   readonly links: CutLinks | undefined;
+  /** Only if it was started with `tripMs`. */
+  #relay: Relay | undefined;
 
   private constructor(make: Make, folder: string, members: readonly Member[], links: CutLinks | undefined) {
     this.make = make;
@@ -104,7 +107,7 @@ export class MeasuredEnsemble implements AsyncDisposable {
    */
   static async start(
     makes: Make | readonly [Make, ...Make[]],
-    { tickTimeMs = 2000, size = 3, diskCanHang = false, canBeCut = false } = {},
+    { tickTimeMs = 2000, size = 3, diskCanHang = false, canBeCut = false, tripMs = 0 } = {},
   ): Promise<MeasuredEnsemble> {
     const makeOf = (index: number): Make => (typeof makes === 'string' ? makes : (makes[index] ?? makes[0]));
     const ids = Array.from({ length: size }, (_, i) => i + 1);
@@ -113,13 +116,17 @@ export class MeasuredEnsemble implements AsyncDisposable {
     const own = ids.map((_, i) => ({ quorum: ports[3 * i + 1] ?? 0, election: ports[3 * i + 2] ?? 0 }));
     const links = canBeCut ? new CutLinks(own, ports.slice(3 * size)) : undefined;
     await links?.listen();
+    const relay = tripMs > 0 ? await startRelay(ports, { tripMs }) : undefined;
     const members = ids.map((id, i) => new Member(makeOf(i), id, ports[3 * i] ?? 0, join(folder, `zoo-${id}.cfg`)));
     for (const { id, clientPort } of members) {
       const dataDir = join(folder, String(id));
       await mkdir(dataDir);
       await writeFile(join(dataDir, 'myid'), String(id));
       const peers = links?.seenBy(id - 1) ?? own;
-      const lines = peers.map(({ quorum, election }, i) => `server.${i + 1}=127.0.0.1:${quorum}:${election}`);
+      const lines = peers.map(({ quorum, election }, i) => {
+        const port = i + 1 === id ? quorum : (relay?.portFor(quorum) ?? quorum);
+        return `server.${i + 1}=127.0.0.1:${port}:${election}`;
+      });
       const settings = [
         ...[`tickTime=${tickTimeMs}`, 'initLimit=10', 'syncLimit=5', `dataDir=${toPropertyValue(dataDir)}`],
         ...[`clientPort=${clientPort}`, 'clientPortAddress=127.0.0.1', 'maxClientCnxns=0'],
@@ -128,6 +135,7 @@ export class MeasuredEnsemble implements AsyncDisposable {
       await writeFile(join(folder, `zoo-${id}.cfg`), `${[...settings, ...lines].join('\n')}\n`);
     }
     const ensemble = new MeasuredEnsemble(makeOf(0), folder, members, links);
+    ensemble.#relay = relay;
     for (const member of members) member.start({ diskCanHang });
     try {
       await ensemble.untilServing();
@@ -141,6 +149,11 @@ export class MeasuredEnsemble implements AsyncDisposable {
   /** In the order of their ids. */
   get members(): readonly Member[] {
     return this.#members;
+  }
+
+  /** The client port of a member, with the delay of `tripMs`. */
+  portOf({ clientPort }: Member): number {
+    return this.#relay?.portFor(clientPort) ?? clientPort;
   }
 
   /** All servers, with a follower first, because a single connection uses the first. */
@@ -187,6 +200,7 @@ export class MeasuredEnsemble implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#members.map((member) => member.kill()));
     this.links?.close();
+    this.#relay?.[Symbol.dispose]();
     await rm(this.#folder, { recursive: true, force: true });
   }
 

@@ -1,6 +1,6 @@
 /**
- * Our side of `recipes.ts`: `node recipes-process.js HOSTS ROOT TREE`. It prints `row<TAB>figure`. Keep it in step with
- * `FourUses.java`. Queues deliver at least once, one item at a time.
+ * Our side of `recipes.ts`: `node recipes-process.js HOSTS ROOT TREE full|short`. It prints `row<TAB>figure`. Keep it in
+ * step with `FourUses.java`. Queues deliver at least once, one item at a time.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type CuratorFramework, connect } from 'zookeeper-client-ts';
@@ -8,10 +8,12 @@ import { watch } from 'zookeeper-client-ts/rx';
 import { CuratorCache, DistributedQueue, InterProcessMutex, LeaderLatch, string } from 'zookeeper-recipes-ts';
 import { median } from './rates.ts';
 
-const [hosts = '', root = '', tree = ''] = process.argv.slice(2);
-const ITEMS = 1000;
+const [hosts = '', root = '', tree = '', length] = process.argv.slice(2);
+/** A short run suits a slow link: it has few operations, and pauses until each is over. */
+const isShort = length === 'short';
+const [ITEMS, TURNS, SETTLE_MS] = isShort ? [200, 6, 400] : [1000, 100, 10];
 
-const open = () => connect(hosts, { sessionTimeoutMs: 40_000 });
+const open = () => connect(hosts);
 const [first, second] = await Promise.all([open(), open()]);
 const all = [first, second, ...(await Promise.all(Array.from({ length: 6 }, open)))];
 
@@ -54,9 +56,9 @@ async function handOverMs(path: string): Promise<number> {
   const took: number[] = [];
   let leader = new LeaderLatch(first, path).start();
   await leader.leadership();
-  for (let turn = 1; turn <= 100; turn++) {
+  for (let turn = 1; turn <= TURNS; turn++) {
     const next = new LeaderLatch(turn % 2 === 0 ? first : second, path).start();
-    await pause(20);
+    await pause(2 * SETTLE_MS);
     const startedAt = performance.now();
     const closed = leader.close();
     await next.leadership();
@@ -70,7 +72,8 @@ async function handOverMs(path: string): Promise<number> {
 
 async function itemsPerSecond(clients: readonly CuratorFramework[], path: string): Promise<number> {
   await using producer = queueOf(first, path);
-  for (let item = 0; item < ITEMS; item++) await producer.put('item');
+  if (isShort) await Promise.all(Array.from({ length: ITEMS }, () => producer.put('item')));
+  else for (let item = 0; item < ITEMS; item++) await producer.put('item');
   const arrivals = new Arrivals();
   const consumers = clients.map((client) => queueOf(client, path));
   const tookMs = await timeMs(() => {
@@ -87,8 +90,8 @@ async function deliveryMs(path: string): Promise<number> {
   const arrivals = new Arrivals();
   consumer.onMessage(arrivals.count);
   const took: number[] = [];
-  for (let item = 0; item < 200; item++) {
-    await pause(10);
+  for (let item = 0; item < 2 * TURNS; item++) {
+    await pause(SETTLE_MS);
     took.push(await timeMs(() => Promise.all([arrivals.expect(1), producer.put('item')])));
   }
   return median(took);
@@ -124,30 +127,29 @@ async function changeMs(path: string): Promise<number> {
   const subscription = watch(second, path).data$.subscribe(arrivals.count);
   await arrivals.expect(1);
   const took: number[] = [];
-  for (let write = 0; write < 2000; write++)
+  for (let write = 0; write < (isShort ? 20 : 2000); write++)
     took.push(await timeMs(() => Promise.all([arrivals.expect(1), first.setData(path, `v${write}`)])));
   subscription.unsubscribe();
-  return median(took.slice(1000));
+  return median(took.slice(took.length / 2));
 }
 
-async function loadMs(smallValues: boolean): Promise<number> {
-  await using cache = new CuratorCache(second, tree, { smallValues });
+async function loadMs(): Promise<number> {
+  await using cache = new CuratorCache(second, tree);
   return await timeMs(() => cache.start());
 }
 
-await locksPerSecond(all, `${root}/warm`, 3000);
-await locksPerSecond([first], `${root}/warm`, 3000);
-say('a mutex, one client, per second', await locksPerSecond([first], `${root}/one`, 2000));
-say('a mutex, eight clients, per second', await locksPerSecond(all, `${root}/eight`, 2000));
+if (!isShort) await locksPerSecond(all, `${root}/warm`, 3000);
+if (!isShort) await locksPerSecond([first], `${root}/warm`, 3000);
+const LOCKS_MS = isShort ? 5000 : 2000;
+say('a mutex, one client, per second', await locksPerSecond([first], `${root}/one`, LOCKS_MS));
+say('a mutex, eight clients, per second', await locksPerSecond(all, `${root}/eight`, LOCKS_MS));
 say("from a leader's close to the next leader, ms", await handOverMs(`${root}/leader`));
-await itemsPerSecond([first], `${root}/q0`);
+if (!isShort) await itemsPerSecond([first], `${root}/q0`);
 say('a queue, one consumer, per second', await itemsPerSecond([first], `${root}/q1`));
 say('a queue, eight consumers, per second', await itemsPerSecond(all, `${root}/q8`));
 say('from put to the consumer, ms', await deliveryMs(`${root}/q`));
-say('from put to the start, seven consumers that work, ms', await startMs(`${root}/q7`));
+if (!isShort) say('from put to the start, seven consumers that work, ms', await startMs(`${root}/q7`));
 say('from a write to the subscriber, ms', await changeMs(`${root}/value`));
-await loadMs(false);
-say('a cache loads 20,000 znodes, ms', await loadMs(false));
-await loadMs(true);
-say('the same with smallValues, ms', await loadMs(true));
+await loadMs();
+say('a cache loads 20,000 znodes, ms', await loadMs());
 await Promise.all(all.map((client) => client.close()));
