@@ -7,7 +7,8 @@ import { FrameReader, requestKindOf } from 'zookeeper-protocol-ts';
 const [tripMs = 0, syncMs = 0, ...ports] = process.argv.slice(2).map(Number);
 
 function delayWrites(client: Socket, server: Socket): (bytes: Buffer) => void {
-  const frames = new FrameReader();
+  // A four-letter word looks like the start of a huge frame.
+  const frames = new FrameReader({ frameBytesMax: Number.POSITIVE_INFINITY });
   let sent: Promise<unknown> = Promise.resolve();
   return (bytes) => {
     frames.push(bytes);

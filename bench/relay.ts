@@ -20,7 +20,9 @@ export const ROUND_TRIP_MS = 40;
 
 export async function startRelay(ports: readonly number[], { tripMs, syncMs = 0 }: Delays): Promise<Relay> {
   const program = fileURLToPath(new URL('relay-process.js', import.meta.url));
-  const relay = spawn(process.execPath, [program, ...[tripMs, syncMs, ...ports].map(String)]);
+  const relay = spawn(process.execPath, [program, ...[tripMs, syncMs, ...ports].map(String)], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const [line] = await once(relay.stdout, 'data');
   const own: number[] = JSON.parse(`${line}`);
   return { portFor: (port) => own[ports.indexOf(port)] ?? port, [Symbol.dispose]: () => void relay.kill() };
