@@ -5,7 +5,7 @@
  * transactions, and the paths that are unknown then are those with an event since their last read. A later read gives the
  * value of that moment, if no further event of its path has come in between. One-shot watches can't show that.
  */
-import { ROUND_ZNODES_MAX } from './tree-reader.ts';
+import { REQUESTS_MAX } from './tree-reader.ts';
 
 /** The numbers of a path's first and last event since its last read. `first` is 0 if events may be missing. */
 interface Unknown {
@@ -38,7 +38,7 @@ export class Moments {
     const unknown = this.#unknown.get(path);
     if (unknown === undefined) this.#lateCount++;
     this.#unknown.set(path, { first: unknown?.first ?? last, last });
-    if (this.#busy.size <= ROUND_ZNODES_MAX) this.#busy.add(path);
+    if (this.#busy.size <= REQUESTS_MAX) this.#busy.add(path);
   }
 
   /** The path may have changed at any earlier time. */
@@ -93,7 +93,7 @@ export class Moments {
 
   /** Empty if one round could not read them all. */
   get busyPaths(): Iterable<string> {
-    return this.#busy.size > ROUND_ZNODES_MAX ? [] : this.#busy;
+    return this.#busy.size > REQUESTS_MAX ? [] : this.#busy;
   }
 
   awaitLatest(): void {

@@ -7,6 +7,8 @@
  *   client, and large ones would exhaust its heap. So reads are joined only if the server obeys a limit for the reply, or
  *   the program has promised small values.
  * - What a batch does not answer is read alone.
+ * - Few requests are under way, and a round that has brought many bytes leaves its other znodes unread. That bounds the
+ *   memory of both sides.
  * - A round ends only when all its requests have. One that kept running could set a watch that is never removed.
  */
 import { OpCode, type Stat } from 'zookeeper-protocol-ts';
@@ -19,8 +21,10 @@ import { type MultiReadOperation, type MultiReadResult, REPLY_LIMIT } from '../z
 import { type ReadPass, readUnlessMissing } from './watch-view.ts';
 import { toContent } from './write-mark.ts';
 
-/** How many znodes are under way at a time. */
-export const ROUND_ZNODES_MAX = 64;
+/** How many requests are under way at a time. A round has as many znodes, unless it follows a full one of small values. */
+export const REQUESTS_MAX = 64;
+const ROUND_ZNODES_MAX = 1024;
+const ROUND_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Fewer reads are sent one by one. */
 const JOINED_READS_MIN = 16;
@@ -61,7 +65,7 @@ interface Read extends MultiReadOperation {
   readonly onResult: (result: MultiReadResult | undefined) => void;
 }
 
-export const MISSING: FoundZnode = { kind: 'missing' };
+const MISSING: FoundZnode = { kind: 'missing' };
 const NO_CHILDREN: readonly string[] = [];
 
 const isBeyondLimit = (result: MultiReadResult | undefined): boolean =>
@@ -76,6 +80,7 @@ export class TreeReader {
   #obeysLimit: boolean | undefined;
   /** Among large values, a batch would only cost a round trip. */
   #expectsSmall = true;
+  #roundZnodes = REQUESTS_MAX;
 
   constructor(
     root: string,
@@ -93,10 +98,17 @@ export class TreeReader {
   /** The next round may go to another server. */
   onContactLost(): void {
     this.#obeysLimit = undefined;
+    this.#roundZnodes = REQUESTS_MAX;
+  }
+
+  /** How many znodes the next round may have. */
+  get roundZnodes(): number {
+    return this.#roundZnodes;
   }
 
   /**
-   * Calls `onFound` at each znode's last reply, before any later event is delivered.
+   * Calls `onFound` at each znode's last reply, before any later event is delivered. It is not called for one that
+   * is left unread.
    * @throws NoAuthError if the root is unreadable
    */
   async read<Wanted extends ZnodeToRead>(
@@ -126,14 +138,16 @@ export class TreeReader {
       };
       return { kind: 'getData', path, joins: joins && this.#expectsSmall, onResult };
     };
-    const calls = this.#send(pass, znodes.map(toRead));
+    const calls = [this.#send(pass, znodes.map(toRead), () => readBytes > ROUND_BYTES_MAX)];
     if (this.#isWorthProbing(pass, znodes)) calls.push(this.#probe(pass));
     await allOf(calls);
     // Only a round that has spared the trip for its lists can pay for another try.
     const hasSpared = lists.length === 0 && znodes.some((znode) => znode.lists);
     const mayTry = this.#expectsSmall || hasSpared;
-    this.#expectsSmall = mayTry && readBytes <= this.#batchBytesMax;
-    if (lists.length > 0) await allOf(this.#send(pass, lists));
+    const isSmall = readBytes <= this.#batchBytesMax * Math.ceil(znodes.length / REQUESTS_MAX);
+    this.#expectsSmall = mayTry && isSmall;
+    this.#roundZnodes = isSmall && znodes.length >= REQUESTS_MAX ? ROUND_ZNODES_MAX : REQUESTS_MAX;
+    if (lists.length > 0) await this.#send(pass, lists);
   }
 
   #mayJoin({ zk, watcher }: ReadPass, count: number): boolean {
@@ -142,7 +156,7 @@ export class TreeReader {
 
   #isWorthProbing(pass: ReadPass, znodes: readonly ZnodeToRead[]): boolean {
     // After a round that is not full, little is left to read.
-    if (this.#obeysLimit !== undefined || this.#hasSmallValues || znodes.length < ROUND_ZNODES_MAX) return false;
+    if (this.#obeysLimit !== undefined || this.#hasSmallValues || znodes.length < REQUESTS_MAX) return false;
     return this.#mayJoin(pass, znodes.filter(({ joins }) => joins).length);
   }
 
@@ -151,25 +165,29 @@ export class TreeReader {
     this.#obeysLimit = isBeyondLimit(results?.[0]);
   }
 
-  #send(pass: ReadPass, reads: readonly Read[]): Promise<void>[] {
-    const joined = this.#hasSmallValues || this.#obeysLimit ? reads.filter(({ joins }) => joins) : [];
-    if (!this.#mayJoin(pass, joined.length)) return reads.map((read) => this.#readAlone(pass, read));
-    const calls = reads.filter(({ joins }) => !joins).map((read) => this.#readAlone(pass, read));
+  /** Each reply makes room for the next request, so the server never waits for the client. */
+  async #send(pass: ReadPass, reads: readonly Read[], isFull?: () => boolean): Promise<void> {
+    const joinable = this.#hasSmallValues || this.#obeysLimit ? reads.filter(({ joins }) => joins) : [];
+    const joined = this.#mayJoin(pass, joinable.length) ? joinable : [];
+    const requests: (Read | Read[])[] = joined.length > 0 ? reads.filter(({ joins }) => !joins) : [...reads];
     for (let at = 0; at < joined.length; at += this.#batchReadsMax)
-      calls.push(this.#readBatch(pass, joined.slice(at, at + this.#batchReadsMax)));
+      requests.push(joined.slice(at, at + this.#batchReadsMax));
+    const unanswered: Read[] = [];
+    const sending = inTurns(requests, isFull, (each) =>
+      Array.isArray(each) ? this.#readBatch(pass, each, unanswered) : this.#readAlone(pass, each),
+    );
     // The server then works while the program handles the changes of the last round.
-    pass.zk.sendNow();
-    return calls;
+    if (joined.length > 0) pass.zk.sendNow();
+    await sending;
+    if (unanswered.length > 0) await inTurns(unanswered, isFull, (read) => this.#readAlone(pass, read));
   }
 
-  async #readBatch(pass: ReadPass, reads: readonly Read[]): Promise<void> {
+  async #readBatch(pass: ReadPass, reads: readonly Read[], unanswered: Read[]): Promise<void> {
     const results = await tryTogether(pass, reads, this.#batchBytesMax);
-    const unanswered: Read[] = [];
     for (const [index, read] of reads.entries()) {
       if (results === undefined || isBeyondLimit(results[index])) unanswered.push(read);
       else read.onResult(results[index]);
     }
-    if (unanswered.length > 0) await allOf(unanswered.map((read) => this.#readAlone(pass, read)));
   }
 
   async #readAlone(pass: ReadPass, { kind, path, onResult }: Read): Promise<void> {
@@ -207,6 +225,23 @@ async function tryTogether(
     if (isTransient(error)) throw error;
     return undefined;
   }
+}
+
+/** Sends the requests in their order, {@link REQUESTS_MAX} at a time. After a failure, or once `isFull`, it sends no more. */
+function inTurns<T>(
+  requests: readonly T[],
+  isFull: (() => boolean) | undefined,
+  send: (request: T) => Promise<void>,
+): Promise<void> {
+  let next = 0;
+  const sendSome = async (): Promise<void> => {
+    try {
+      while (next < requests.length && !isFull?.()) await send(requests[next++] as T);
+    } finally {
+      next = requests.length;
+    }
+  };
+  return allOf(requests.slice(0, REQUESTS_MAX).map(sendSome));
 }
 
 /** Waits for all, and then rejects with the first failure. */

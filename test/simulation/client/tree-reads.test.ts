@@ -102,6 +102,59 @@ describe.each(Object.entries(FOLLOWERS))('%s with 640 small znodes', (_, start) 
   });
 });
 
+/** Counts the most reads that are under way, and how often none is. */
+function meter({ zookeeper }: CuratorFramework, { obeysLimit }: { obeysLimit: boolean }) {
+  const seen = { underWayMax: 0, trips: 0 };
+  let underWay = 0;
+  for (const name of ['getData', 'multiRead'] as const) {
+    const call = zookeeper[name].bind(zookeeper);
+    vi.spyOn(zookeeper, name).mockImplementation((what, options) => {
+      if (underWay++ === 0) seen.trips++;
+      seen.underWayMax = Math.max(seen.underWayMax, underWay);
+      return call(what, obeysLimit ? options : undefined).finally(() => underWay--);
+    });
+  }
+  return seen;
+}
+
+describe('a tree of 3,000 small znodes', () => {
+  async function load({ obeysLimit }: { obeysLimit: boolean }) {
+    const run = await connected();
+    const paths = ['/t', ...below('/t', 3000)];
+    await plant(run, paths);
+    const seen = meter(run.client, { obeysLimit });
+    expect(pathsOf(await follow(run))).toEqual(paths);
+    return seen;
+  }
+
+  // The first 64 reads go together with the question whether the server obeys a limit.
+  it('takes five round trips for its data', async () => {
+    expect(await load({ obeysLimit: true })).toEqual({ trips: 5, underWayMax: 65 });
+  });
+
+  it('has no more reads under way on a server that knows no limit', async () => {
+    expect((await load({ obeysLimit: false })).underWayMax).toBe(65);
+  });
+});
+
+it('a long round that meets large values ends early, and the next ones read the rest', async () => {
+  const run = await connected();
+  const [small, large] = [below('/t', 64), below('/t', 200, 'large')];
+  await plant(run, ['/t', ...small]);
+  for (const path of large) await plant(run, [path], LARGE);
+  dropLimits(run.client);
+  const getData = vi.spyOn(run.client.zookeeper, 'getData');
+  const readsAtChange: number[] = [];
+  await run.perform(() =>
+    watch(run.client, '/t').tree$.subscribe(({ path }) => {
+      if (large.includes(path)) readsAtChange.push(getData.mock.calls.length - 1 - small.length);
+    }),
+  );
+  await run.runUntil(() => readsAtChange.length === large.length, 120_000);
+  // 68 values pass the limit of a round, and 63 more are under way then.
+  expect([...new Set(readsAtChange)]).toEqual([131, 195, 200]);
+});
+
 describe.each(['LATEST', 'ZOOKEEPER_3_5'] as const)('with the compatibility %s', (zookeeperCompatibility) => {
   it('a tree is reported level by level and name by name, without what is unreadable', async () => {
     const run = await connected({ zookeeperCompatibility });
@@ -157,12 +210,13 @@ describe('large values among small siblings', () => {
 
   it('end the batches of entries$, so that they cost it one round trip at most', async () => {
     const { run } = await withLarge();
-    await plant(run, below('/t', 200, 'more'));
+    for (const path of paths.slice(73, 90)) await run.performElsewhere(() => run.other.setData(path, LARGE));
+    await plant(run, below('/t', 1100, 'more'));
     const multiRead = vi.spyOn(run.client.zookeeper, 'multiRead');
     let count = 0;
     await run.perform(() => watch(run.client, '/t').entries$.subscribe(({ size }) => (count = size)));
     await run.runUntil(() => count > 0, 60_000);
-    expect([count, multiRead.mock.calls.map(([reads]) => reads.length)]).toEqual([400, [1, 32, 32]]);
+    expect([count, multiRead.mock.calls.map(([reads]) => reads.length)]).toEqual([1300, [1, ...Array(32).fill(32)]]);
   });
 
   it('never join a batch on a server that knows no limit, also after a lost connection', async () => {
