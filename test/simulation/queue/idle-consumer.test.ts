@@ -1,0 +1,36 @@
+/** A consumer that keeps up with its queue follows it by events, so a new item waits for no list. */
+import { expect, it } from 'vitest';
+import type { RequestMessage } from 'zookeeper-client-ts';
+import { connected } from '../../support/recipes/clients.fixture.ts';
+import { messagesOf, newQueue, numbers } from '../../support/recipes/queue.fixture.ts';
+
+/** @returns the consumer's requests for each item, with the values that it got */
+async function trickle(count: number, options = {}) {
+  const run = await connected(options);
+  const [{ queue, errors }, { queue: producer }] = [newQueue(run.client), newQueue(run.other)];
+  const got: string[] = [];
+  await run.perform(() => void queue.onMessage((value) => got.push(value)));
+  const requests = messagesOf<RequestMessage>('tracing:zookeeper:request:asyncEnd');
+  const each: string[][] = [];
+  for (const value of numbers(count)) {
+    await run.performElsewhere(() => producer.put(value));
+    await run.runFor(100);
+    const own = requests.splice(0).filter(({ sessionId }) => sessionId === run.client.sessionId);
+    each.push(own.map(({ operation }) => operation));
+  }
+  await run.perform(() => queue.close());
+  expect([got, errors]).toEqual([numbers(count), []]);
+  return each;
+}
+
+it('an item costs its lock with two reads, and its acknowledgement', async () => {
+  expect((await trickle(20)).slice(5)).toEqual(Array(15).fill(['multi', 'getData', 'getData', 'multi']));
+});
+
+it('a queue that is used once sets no persistent watch', async () => {
+  expect((await trickle(1)).flat()).not.toContain('addWatch');
+});
+
+it('ZooKeeper 3.5 is still listed', async () => {
+  expect((await trickle(20, { zookeeperCompatibility: 'ZOOKEEPER_3_5' })).at(-1)).toContain('getChildren2');
+});
