@@ -26,7 +26,8 @@ export interface SessionHandler {
   onGraceCancelled?(): void;
   /** A connection has become ready, after it was reported. See `Session.isReady`. */
   onReady?(): void;
-  onEvent(event: WatcherEvent): void;
+  /** @param value see `eventValues` */
+  onEvent(event: WatcherEvent, value?: Buffer): void;
   /** Called on every new connection. The watches are sent before any queued request. */
   watchesToRestore(relativeZxid: Zxid): readonly SetWatches2Request[];
   /** Reports the server's reply to restored persistent watches. */

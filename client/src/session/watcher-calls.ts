@@ -23,6 +23,9 @@ interface WatcherCallsOptions {
   readonly connectionEvents: boolean;
 }
 
+/** What our server appends to the event of a small write, for a persistent watch: the encoded reply to `getData`. */
+export const eventValues = new WeakMap<WatchedEvent, Buffer>();
+
 export class WatcherCalls {
   readonly #options: WatcherCallsOptions;
 
@@ -52,9 +55,9 @@ export class WatcherCalls {
   }
 
   /** An event of a type that this version doesn't know finds no watch. */
-  onEvent(event: WatcherEvent): void {
+  onEvent(event: WatcherEvent, value?: Buffer): void {
     const type = event.type as EventType;
-    this.#callWatching(type, event.path);
+    this.#callWatching(type, event.path, value);
     const parent = this.#options.watches.unspokenChildrenChange(type, event.path);
     if (parent !== undefined) this.#callWatching(EventType.NodeChildrenChanged, parent);
   }
@@ -83,10 +86,11 @@ export class WatcherCalls {
     this.onRemoved(removed, { state: KeeperState.SyncConnected, path: this.#toClient(serverPath) });
   }
 
-  #callWatching(type: EventType, serverPath: string): void {
+  #callWatching(type: EventType, serverPath: string, value?: Buffer): void {
     const watchers = this.#options.watches.take(type, serverPath);
     if (watchers.length === 0) return;
     const watched = { type, state: KeeperState.SyncConnected, path: this.#toClient(serverPath) };
+    if (value !== undefined) eventValues.set(watched, value);
     this.#options.deliveries.add('event', () => this.#call(watchers, watched));
   }
 

@@ -6,10 +6,11 @@
  * create or delete event.
  */
 
-import { EventType, type Stat } from 'zookeeper-protocol-ts';
+import { EventType, JuteReader, operations, type Stat } from 'zookeeper-protocol-ts';
 import type { Decode } from '../connection/watch-scope.ts';
 import { LONGEST_REPLY_BYTES } from '../session/request/reply-reader.ts';
 import type { WatchedEvent } from '../session/watch-registry.ts';
+import { eventValues } from '../session/watcher-calls.ts';
 import { stepsBetween } from '../zookeeper/counters.ts';
 import { type ReadPass, readUnlessMissing, type WatchView } from './watch-view.ts';
 import { toContent } from './write-mark.ts';
@@ -42,7 +43,8 @@ interface Step<Value> {
 interface Aspect<Value, Change> {
   /** The events that change the property. */
   readonly events: readonly EventType[];
-  read(pass: ReadPass, path: WatchedPath): Promise<Value | undefined>;
+  /** @param sent the znode, if the last event has brought it */
+  read(pass: ReadPass, path: WatchedPath, sent: Buffer | undefined): Promise<Value | undefined>;
   decode?(value: Value, decode: Decode): Promise<Value>;
   differs(old: Value, now: Value): boolean;
   /** Whether the two show all that happened between them. */
@@ -59,6 +61,8 @@ export class ZnodeView<Value, Change> implements WatchView<Change> {
   /** The number of events since the last read. */
   #events = 0;
   #contactLost = false;
+  /** The value of the last event, unless a read has ended since. */
+  #sent: Buffer | undefined;
   /** The last read has left a one-shot watch. */
   #isOneShot = false;
   /** The last reported value. Undefined before the first change. */
@@ -79,9 +83,10 @@ export class ZnodeView<Value, Change> implements WatchView<Change> {
     return this.#isStale;
   }
 
-  onEvent({ type, path }: WatchedEvent): void {
-    if (path !== this.path) return;
-    const isChange = this.#aspect.events.includes(type);
+  onEvent(event: WatchedEvent): void {
+    if (event.path !== this.path) return;
+    this.#sent = eventValues.get(event);
+    const isChange = this.#aspect.events.includes(event.type);
     if (isChange) this.#events++;
     // A one-shot watch is used up by every event, also by one of no interest.
     if (isChange || this.#isOneShot) this.#isStale = true;
@@ -89,13 +94,15 @@ export class ZnodeView<Value, Change> implements WatchView<Change> {
 
   onContactLost(): void {
     this.#contactLost = true;
+    this.#sent = undefined;
     this.#isStale = true;
   }
 
   async read(pass: ReadPass): Promise<void> {
     this.#isStale = false;
     this.#isOneShot = pass.watcher !== undefined;
-    const value = await this.#aspect.read(pass, this.#watched);
+    const value = await this.#aspect.read(pass, this.#watched, this.#sent);
+    this.#sent = undefined;
     this.#eventsRead += this.#events;
     this.#isContinuous = this.#isContinuous && !this.#contactLost && !this.#isOneShot;
     this.#events = 0;
@@ -141,7 +148,11 @@ const { NodeCreated, NodeDeleted, NodeDataChanged, NodeChildrenChanged } = Event
 /** The znode with its data. */
 export const dataAspect: Aspect<Znode, ZnodeChange> = {
   events: [NodeCreated, NodeDeleted, NodeDataChanged],
-  async read(pass, { server, user }) {
+  async read(pass, { server, user }, sent) {
+    if (sent !== undefined) {
+      const { data, stat } = operations.getData.response.read(new JuteReader(sent));
+      return new Znode(user, { data: Buffer.from(data ?? []), stat });
+    }
     const read = (options: Parameters<typeof pass.zk.getData>[1]) => pass.zk.getData(server, options);
     const found = await readUnlessMissing(pass, server, { read, awaitsCreation: true });
     return found && new Znode(user, found);

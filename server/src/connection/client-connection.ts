@@ -129,7 +129,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   #phase: Phase = { kind: 'opening' };
   /** Whether it has only asked a four-letter word, or has left before its first byte, as health checks do. */
   isProbe = false;
-  /** Whether its client wants to know that all members keep leases. See `pipeline/lease-promise.ts`. */
+  /** Whether its client wants to know that all members keep leases, as only ours does. See `pipeline/lease-promise.ts`. */
   asksForPromise = false;
   /** @internal The reply to a write is among the bytes that the system has not taken yet. */
   owesWriteReply = false;
@@ -335,14 +335,15 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
   /**
    * Sends a watch event.
    * @param zxid the transaction that caused it. Default: none, for events that a reconnecting client missed
+   * @param writeRest appends what only our clients read
    */
-  notify(type: EventType, path: string, zxid: Zxid | Stamp = NO_ZXID): void {
-    this.#writeEvent(type, path, zxid, undefined);
+  notify(type: EventType, path: string, zxid: Zxid | Stamp = NO_ZXID, writeRest?: (writer: JuteWriter) => void): void {
+    this.#writeEvent(type, path, zxid, writeRest);
   }
 
   /** @internal */
   tell(notice: Notice): void {
-    this.#writeEvent(OFFERS_CODE, '', NO_ZXID, notice);
+    this.#writeEvent(OFFERS_CODE, '', NO_ZXID, (writer) => noticeRecord.write(writer, notice));
   }
 
   /** @internal Once the server has answered all that it will apply. Other libraries would take it for an error. */
@@ -355,7 +356,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     this.send();
   }
 
-  #writeEvent(type: number, path: string, zxid: Zxid | Stamp, notice: Notice | undefined): void {
+  #writeEvent(type: number, path: string, zxid: Zxid | Stamp, writeRest?: (writer: JuteWriter) => void): void {
     if (this.isClosed) return;
     const writer = this.#borrowedWriter();
     const frame = writer.startFrame();
@@ -363,7 +364,7 @@ export class ClientConnection implements StreamHandler, Origin, ConnectionView, 
     writer.writeInt(type);
     writer.writeInt(KeeperState.SyncConnected);
     writer.writeString(path);
-    if (notice !== undefined) noticeRecord.write(writer, notice);
+    writeRest?.(writer);
     this.#owner.metrics.counters.watch_bytes += this.#endFrame(writer, frame);
   }
 

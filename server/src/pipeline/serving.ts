@@ -168,7 +168,7 @@ export class Serving {
       queuedBytes: () => (isReadOnly ? 0 : agreement.log.queuedBytes),
       uncommittedBytesMax: leads ? () => agreement.log.uncommittedBytesMax : undefined,
       flushProposals: () => agreement.flush(),
-      watchNotifier: new WatchNotifier(watches, metrics),
+      watchNotifier: new WatchNotifier(watches, metrics, database),
       audit: config.auditEnabled ? new WriteAudit(options) : undefined,
     });
     if (leads) for (const sessionId of database.endingSessions) this.#goOnEnding(sessionId, ask);

@@ -3,6 +3,7 @@ import { type Acl, EventType, OPEN_ACL, Permission } from 'zookeeper-protocol-ts
 import { ServerMetrics } from '../admin/metrics.ts';
 import type { ClientConnection } from '../connection/client-connection.ts';
 import type { Change } from '../database.ts';
+import { DataTree } from '../tree/data-tree.ts';
 import { WatchTable } from '../watch/watch-table.ts';
 import { WatchNotifier } from './watch-notifier.ts';
 
@@ -23,7 +24,7 @@ function stage() {
     watches.addData('/p/a', each);
   }
   const metrics = new ServerMetrics();
-  const notifier = new WatchNotifier(watches, metrics);
+  const notifier = new WatchNotifier(watches, metrics, { tree: new DataTree() });
   const tell = (change: Change): string[] => {
     notifier.tell(change);
     return told.splice(0);
