@@ -1,8 +1,8 @@
-/** A consumer that keeps up with its queue follows it by events, so a new item waits for no list. */
+/** An item waits for no list and no read that could have gone with its lock. */
 import { expect, it } from 'vitest';
 import type { RequestMessage } from 'zookeeper-client-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
-import { messagesOf, newQueue, numbers } from '../../support/recipes/queue.fixture.ts';
+import { messagesOf, moreClients, newQueue, numbers } from '../../support/recipes/queue.fixture.ts';
 
 /** @returns the consumer's requests for each item, with the values that it got */
 async function trickle(count: number, options = {}) {
@@ -33,4 +33,19 @@ it('a queue that is used once sets no persistent watch', async () => {
 
 it('ZooKeeper 3.5 is still listed', async () => {
   expect((await trickle(20, { zookeeperCompatibility: 'ZOOKEEPER_3_5' })).at(-1)).toContain('getChildren2');
+});
+
+it('a client that has competitors still locks and reads an item in one trip', async () => {
+  /** The simulated time that so many clients need for a backlog. */
+  async function drainMs(count: number) {
+    const run = await connected();
+    const { queue } = newQueue(run.client);
+    await run.perform(() => Promise.all(numbers(600).map((value) => queue.put(value))));
+    const times: number[] = [];
+    for (const client of await moreClients(run, count))
+      newQueue(client).queue.onMessage(() => void times.push(run.world.nowMs));
+    await run.runUntil(() => times.length === 600, 60_000);
+    return times[599] - times[200];
+  }
+  expect((await drainMs(4)) / (await drainMs(1))).toBeLessThan(1.15);
 });
