@@ -41,7 +41,7 @@ class FourUses {
     isShort = args[3].equals("short");
     items = isShort ? 200 : 1000;
     turns = isShort ? 6 : 100;
-    settleMs = isShort ? 400 : 10;
+    settleMs = isShort ? 200 : 10;
     int locksMs = isShort ? 5000 : 2000;
     List<CuratorFramework> all = new ArrayList<>();
     for (int i = 0; i < 8; i++) {

@@ -11,7 +11,7 @@ import { median } from './rates.ts';
 const [hosts = '', root = '', tree = '', length] = process.argv.slice(2);
 /** A short run suits a slow link: it has few operations, and pauses until each is over. */
 const isShort = length === 'short';
-const [ITEMS, TURNS, SETTLE_MS] = isShort ? [200, 6, 400] : [1000, 100, 10];
+const [ITEMS, TURNS, SETTLE_MS] = isShort ? [200, 6, 200] : [1000, 100, 10];
 
 const open = () => connect(hosts);
 const [first, second] = await Promise.all([open(), open()]);

@@ -16,7 +16,7 @@ import { promisify } from 'node:util';
 import { connect } from 'zookeeper-client-ts';
 import { MeasuredEnsemble } from './measured-ensemble.ts';
 import { median, printTable } from './rates.ts';
-import { type Delays, ROUND_TRIP_MS, startRelay } from './relay.ts';
+import { type Delays, startRelay } from './relay.ts';
 import { type Make, MeasuredServer, makes, untilIdle } from './servers.ts';
 
 export const CURATOR_JARS = [
@@ -31,6 +31,8 @@ export const CURATOR_JARS = [
 ].map((name) => `/usr/share/java/${name}.jar`);
 
 const SELECTED = new RegExp(process.env.RECIPES ?? '');
+/** Far longer than the work of an operation. */
+const SLOW_MS = 20;
 const TREE = { path: '/tree', folders: 100, leaves: 199, data: 'x'.repeat(100) };
 
 const toFile = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
@@ -124,7 +126,7 @@ async function count(): Promise<void> {
       using relay = await startRelay([column.port], delays);
       return await run({ ...column, port: relay.portFor(column.port) }, 'short');
     };
-    const [tripMs, syncMs] = [ROUND_TRIP_MS, ROUND_TRIP_MS];
+    const [tripMs, syncMs] = [SLOW_MS, SLOW_MS];
     const near = await run(column, 'short');
     const [far, slow] = await Promise.all([runBehind({ tripMs }), runBehind({ tripMs, syncMs })]);
     for (const row of near.keys()) {

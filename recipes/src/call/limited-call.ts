@@ -28,7 +28,7 @@ export interface CallLimit {
   readonly timeoutMs?: number | undefined;
 }
 
-const OPTIONS = optionNames<keyof CallLimit>({ signal: true, timeoutMs: true });
+const OPTIONS = /* @__PURE__ */ optionNames<keyof CallLimit>({ signal: true, timeoutMs: true });
 
 /** For a call that does something before it waits. @throws InvalidArgumentError */
 export function checkLimit(call: string, options: CallLimit): void {
