@@ -42,7 +42,7 @@ it.for(['3.5', '3.6', '3.8', '3.9'] as const)(
       batches.most = Math.max(batches.most, ++batches.now);
       await working.checkExists('/');
       batches.now--;
-      return jobs.map(({ data }) => data);
+      return new Map(jobs.map((job) => [job, job.data]));
     });
     await worked.add('first');
     expect((await first).value).toMatchObject({ type: 'done', result: 'first' });

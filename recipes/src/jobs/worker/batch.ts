@@ -3,7 +3,8 @@
  *
  * What must always hold:
  * - A job uses no attempt because the signal of another one has interrupted the call.
- * - No job is done while work in the returned list goes on, or if a failure in that list may be its own.
+ * - No job is done while work in a returned Map or list goes on, or if a failure in it may be its own.
+ * - A job gets only a result that was given for it. A place in a list names no job: the handler may have sorted a copy.
  */
 import { InvalidArgumentError } from 'zookeeper-client-ts';
 import { callHandler, isError, onAbort, publishCaught } from 'zookeeper-client-ts/internal';
@@ -20,14 +21,14 @@ import { completeAttempt, failAttempt, type HandlerScope } from './work-on.ts';
 export interface BatchJob<T, Data = Jsonified<T>> extends Job<T, Data> {
   /**
    * Makes this job's attempt fail when the handler has ended. The other jobs are not affected. Returns an `Error`, which
-   * can take the job's place in a list of results.
+   * can stand for the job's result.
    */
   fail(error: unknown): Error;
 }
 
 /**
- * Does a batch of jobs. It returns nothing, or a list with a result for each job, in their order. `jobs` is frozen, because of that.
- * Promises in that list are awaited, and it may come from `Promise.allSettled`. An `Error` or a rejection fails its job.
+ * Does a batch of jobs. It returns nothing, or a `Map` from each job to its result. A list gives no job a result.
+ * Promises in that Map are awaited. An `Error` or a rejection fails its job.
  * If the handler throws, the attempts of all jobs have failed. Of an Observable, the last value counts.
  *
  * `batch.signal` fires with the first of the jobs' signals. If the handler has read it, and ends after it has fired, no job
@@ -35,10 +36,10 @@ export interface BatchJob<T, Data = Jsonified<T>> extends Job<T, Data> {
  * @inline
  */
 export type BatchHandler<T, Result, Data> = (
-  jobs: readonly BatchJob<T, Data>[],
+  jobs: BatchJob<T, Data>[],
   batch: { readonly signal: AbortSignal },
 ) =>
-  | Returned<readonly Returned<Result | Error | PromiseSettledResult<Result | Error>>[]>
+  | Returned<ReadonlyMap<Job<unknown, unknown>, Returned<Result | Error | PromiseSettledResult<Result | Error>>>>
   // biome-ignore lint/suspicious/noConfusingVoidType: a handler may return nothing only if a result may be nothing
   | Returned<Result & void>
   | AnyIfUnknown<Result>;
@@ -51,11 +52,14 @@ export type BatchHandler<T, Result, Data> = (
 // biome-ignore lint/suspicious/noConfusingVoidType: with `undefined`, the union would also take `unknown`
 type AnyIfUnknown<Result> = Result extends NonNullable<unknown> | null | void ? never : unknown;
 
-/** What the handler's list says about a job. */
+/** What the handler's Map says about a job. */
 type Entry = PromiseSettledResult<unknown>;
 
-/** An entry for each job, or why the list can't be matched with them. Undefined if there is no list. */
-type Results = ReadonlyMap<object, Entry> | InvalidArgumentError | undefined;
+/** By job. Undefined if the handler has returned neither a Map nor a list. */
+type Results = ReadonlyMap<unknown, Entry> | undefined;
+
+const NO_RESULT =
+  'the batch has given this job no result: return nothing, or a Map with each job as a key, as in new Map(jobs.map((job) => [job, result])), and no list';
 
 type Ending =
   { readonly kind: 'returned'; readonly value: Results } | { readonly kind: 'threw'; readonly error: unknown };
@@ -103,7 +107,7 @@ export class Batch<T, Result> {
         return signalOf();
       },
     };
-    const given = Object.freeze(jobs.map((running) => this.#toBatchJob(running)));
+    const given = jobs.map((running) => this.#toBatchJob(running));
     const work = async () => this.#toResults(await runWork(() => handler(given, batch), this));
     const timed = {
       describe: () => `the batch of ${first.describe()}`,
@@ -143,19 +147,18 @@ export class Batch<T, Result> {
   }
 
   /**
-   * Waits for the work in a returned list. Handlers often return what their last call has returned, so a list that does
-   * not fit fails the jobs only if it holds a failure.
+   * Waits for the work in a returned Map or list. Handlers often return what their last call has returned, so what names
+   * no job fails the jobs only if it is a failure.
    */
   async #toResults(returned: unknown): Promise<Results> {
-    if (!Array.isArray(returned)) return undefined;
-    const jobs = this.#jobs;
-    const awaited = await Promise.allSettled(Array.from(returned, (entry) => runWork(() => entry, this)));
+    if (!Array.isArray(returned) && !(returned instanceof Map)) return undefined;
+    const given: [unknown, unknown][] = [...returned.entries()];
+    const awaited = await Promise.allSettled(given.map(([, value]) => runWork(() => value, this)));
     const isSettled = awaited.every((entry) => entry.status === 'fulfilled' && isSettledResult(entry.value));
-    const entries = awaited.map((entry) => toEntry(entry, isSettled));
-    if (entries.length === jobs.length) return new Map(jobs.map(({ job }, index) => [job, entries[index] as Entry]));
-    for (const entry of entries) if (entry.status === 'rejected') throw entry.reason;
-    const problem = `a batch of ${jobs.length} jobs has returned a list of ${entries.length}: return a result for each job, or nothing`;
-    return new InvalidArgumentError('result', problem);
+    const results = new Map(given.map(([key], index) => [key, toEntry(awaited[index] as Entry, isSettled)]));
+    const jobs = new Set<unknown>(this.#jobs.map(({ job }) => job));
+    for (const [key, entry] of results) if (entry.status === 'rejected' && !jobs.has(key)) throw entry.reason;
+    return results;
   }
 
   /** Never rejects. */
@@ -192,8 +195,8 @@ export class Batch<T, Result> {
   }
 
   #complete(running: RunningJob<T, Result>, results: Results): Promise<void> {
-    if (results instanceof InvalidArgumentError) running.loseResult(results);
-    const entry: Entry | undefined = results instanceof Map ? results.get(running.job) : undefined;
+    const entry = results?.get(running.job);
+    if (results !== undefined && entry === undefined) running.loseResult(new InvalidArgumentError('result', NO_RESULT));
     // By the type of the handler, all else is a `Result`.
     return entry?.status === 'rejected'
       ? failAttempt(this.#scope, running, entry.reason)
@@ -201,7 +204,7 @@ export class Batch<T, Result> {
   }
 }
 
-/** @param isSettled whether the whole list has the form of `Promise.allSettled` */
+/** @param isSettled whether all entries have the form of `Promise.allSettled` */
 function toEntry(awaited: Entry, isSettled: boolean): Entry {
   const inner = isSettled && awaited.status === 'fulfilled' ? (awaited.value as Entry) : undefined;
   // A program's own verdict may have this form too, but its reason is a text.

@@ -81,13 +81,14 @@ class Service {
       if (signal.aborted) run.mark('signal fired');
       signal.throwIfAborted();
       if (actor.chance(0.1)) throw new Error('planned');
-      return jobs.map((job) => {
+      const results = jobs.map((job) => {
         const { value, key } = job.data;
         if (job.attempt > OPTIONS.attempts) run.violation(`J-ATTEMPTS: ${value} gets attempt ${job.attempt}`);
         const data = [value, job.token, ...(key ? [key] : [])].join(' ');
         job.write([actor.client.op.create(`${LOG}/entry-`, { mode: 'PERSISTENT_SEQUENTIAL', data })]);
-        return actor.chance(0.2) ? job.fail(new Error('planned')) : value;
+        return [job, actor.chance(0.2) ? job.fail(new Error('planned')) : value] as const;
       });
+      return new Map(results.reverse());
     };
     const worker = queue.workInBatches(handler, OPTIONS);
     while (!this.isOver) {

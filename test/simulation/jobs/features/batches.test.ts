@@ -11,6 +11,9 @@ type Handler = (jobs: BatchJob<string>[], batch: { readonly signal: AbortSignal 
 const untilAborted = (signal: AbortSignal) =>
   new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
 
+const byJob = <Job, Value>(jobs: Job[], toValue: (job: Job) => Value) =>
+  new Map(jobs.map((job) => [job, toValue(job)]));
+
 async function withBatches(options: BatchWorkOptions, handler: Handler = () => undefined) {
   const world = await withFeatures();
   /** The ids of each batch. */
@@ -128,10 +131,10 @@ describe('a batch', () => {
 });
 
 describe('the outcome', () => {
-  it('is a list of results, in which an Error fails its job', async () => {
+  it('is a Map of results, in which an Error fails its job', async () => {
     const toResult = (job: BatchJob<string>) =>
       job.id === 'b' ? job.fail('planned') : job.id === 'c' ? new Error('listed') : job.id.repeat(2);
-    const { addEach, info, errors } = await withBatches({ attempts: 1 }, (jobs) => of(jobs.map(toResult)));
+    const { addEach, info, errors } = await withBatches({ attempts: 1 }, (jobs) => of(byJob(jobs, toResult)));
     await addEach(['a', 'b', 'c', 'd']);
     expect([await info('a'), await info('b'), await info('c'), await info('d')]).toMatchObject([
       { result: 'aa' },
@@ -144,42 +147,43 @@ describe('the outcome', () => {
 
   it('may be data that has a name and a message', async () => {
     const result = { name: 'Ann', message: 'Hello', stack: 'MERN' };
-    const { add, info } = await withBatches({}, () => [result]);
+    const { add, info } = await withBatches({}, (jobs) => byJob(jobs, () => result));
     await add('a');
     expect(await info('a')).toMatchObject({ state: 'done', result });
   });
 
-  it('is done without a result after any other value, and result() names a list of the wrong length', async () => {
-    const { addEach, ask, counts } = await withBatches({}, ([job]) => (job?.id === 'a' ? { rows: 2 } : [17]));
+  it('is done without a result after any other value', async () => {
+    const { addEach, ask, counts } = await withBatches({}, () => ({ rows: 2 }));
     await addEach(['a', 'b']);
-    await addEach(['c', 'd']);
-    expect([await ask((queue) => queue.result('a')), await counts()]).toEqual([undefined, { ...NO_JOBS, done: 4 }]);
-    await expect(ask((queue) => queue.result('c'))).rejects.toThrow('a batch of 2 jobs has returned a list of 1');
+    expect([await ask((queue) => queue.result('a')), await counts()]).toEqual([undefined, { ...NO_JOBS, done: 2 }]);
   });
 
-  it.each(['sort', 'reverse', 'pop'] as const)(
-    "gives no job another's result: %s fails the attempt",
-    async (method) => {
-      const { addEach, info } = await withBatches({ attempts: 1 }, (jobs) => {
-        (jobs as BatchJob<string>[])[method]();
-        return jobs.map(({ id }) => id);
-      });
-      await addEach(['a', 'b']);
-      for (const id of ['a', 'b'])
-        expect(await info(id)).toMatchObject({ state: 'failed', error: { name: 'TypeError' } });
-    },
-  );
+  it.each(['reverse', 'toReversed'] as const)('gives each job its own result after %s', async (method) => {
+    const { addEach, ask } = await withBatches({}, (jobs) => byJob(jobs[method](), ({ id }) => id));
+    await addEach(['a', 'b']);
+    for (const id of ['a', 'b']) expect(await ask((queue) => queue.result(id))).toBe(id);
+  });
 
-  it('is not matched with the jobs if it leaves one out', async () => {
-    const { addEach, ask, outcomes } = await withBatches({}, (jobs) => jobs.slice(1).map(({ id }) => id));
+  it.each<[string, Handler]>([
+    ['a list', (jobs) => jobs.toReversed().map(({ id }) => id)],
+    ['a Map by id', (jobs) => new Map(jobs.map(({ id }) => [id, id]))],
+  ])('gives no job a result if it is %s, and result() says what to return', async (_, handler) => {
+    const { addEach, ask, outcomes } = await withBatches({}, handler);
     await addEach(['a', 'b']);
     expect(await outcomes('a', 'b')).toEqual(['done 1', 'done 1']);
-    for (const id of ['a', 'b']) await expect(ask((queue) => queue.result(id))).rejects.toThrow('a batch');
+    for (const id of ['a', 'b']) await expect(ask((queue) => queue.result(id))).rejects.toThrow('a Map with each job');
+  });
+
+  it('may leave out a job, whose result() then rejects', async () => {
+    const { addEach, ask, outcomes } = await withBatches({}, (jobs) => byJob(jobs.slice(1), ({ id }) => id));
+    await addEach(['a', 'b']);
+    expect([await outcomes('a'), await ask((queue) => queue.result('b'))]).toEqual([['done 1'], 'b']);
+    await expect(ask((queue) => queue.result('a'))).rejects.toThrow('no result');
   });
 
   it('may be a verdict that looks like a settled result', async () => {
     const verdict = { status: 'rejected', reason: 'fraud' };
-    const { addEach, info } = await withBatches({}, (jobs) => jobs.map(() => verdict));
+    const { addEach, info } = await withBatches({}, (jobs) => byJob(jobs, () => verdict));
     await addEach(['a']);
     expect(await info('a')).toMatchObject({ state: 'done', result: verdict });
   });
@@ -191,7 +195,16 @@ describe('the outcome', () => {
     'settled results': (jobs) => Promise.allSettled(jobs.map(send)),
   };
 
-  it.each(Object.entries(lists))('may be a list of %s, in which a rejection fails its job', async (_, handler) => {
+  const maps: Record<string, Handler> = {
+    promises: (jobs) => byJob(jobs, send),
+    Observables: (jobs) => byJob(jobs, (job) => defer(() => send(job))),
+    'settled results': async (jobs) => {
+      const settled = await Promise.allSettled(jobs.map(send));
+      return byJob(jobs, (job) => settled[jobs.indexOf(job)]);
+    },
+  };
+
+  it.each(Object.entries(maps))('may be a Map of %s, in which a rejection fails its job', async (_, handler) => {
     const { addEach, info } = await withBatches({ attempts: 1 }, handler);
     await addEach(['a', 'b']);
     expect([await info('a'), await info('b')]).toMatchObject([
@@ -200,7 +213,7 @@ describe('the outcome', () => {
     ]);
   });
 
-  it('waits for the promises in a list, also in one of the wrong length', async () => {
+  it('waits for the promises in a list', async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
     const { run, soon, addEach, outcomes } = await withBatches({}, () => [promise]);
     await addEach(['a', 'b']);
@@ -211,9 +224,9 @@ describe('the outcome', () => {
   });
 
   it.each(Object.entries({ ...lists, errors: () => [new Error('refused')] }))(
-    'of too few %s with a failure is that of a throw',
+    'of a list of %s with a failure is that of a throw',
     async (_, handler: Handler) => {
-      const { addEach, info } = await withBatches({ attempts: 1 }, (jobs, batch) => handler(jobs.slice(1), batch));
+      const { addEach, info } = await withBatches({ attempts: 1 }, handler);
       await addEach(['a', 'b', 'c']);
       for (const id of ['a', 'b', 'c'])
         expect(await info(id)).toMatchObject({ state: 'failed', error: { message: 'refused' } });
@@ -344,15 +357,18 @@ it('wrong options are refused, and those of batches are named in work', async ()
 it('the types demand the results that the queue promises', async () => {
   const { run } = await withFeatures();
   const texts = new JobQueue<{ at: Date }, string>(run.client, '/texts');
-  texts.workInBatches(async (jobs) => jobs.map((job) => (job.data.at === '' ? job.fail('planned') : job.data.at)));
-  texts.workInBatches((jobs) => jobs.map(async (job) => job.data.at));
+  texts.workInBatches(async (jobs) => new Map(jobs.map((job) => [job, job.data.at || job.fail('planned')])));
+  texts.workInBatches((jobs) => new Map(jobs.map((job) => [job, Promise.resolve(job.data.at)])));
+  // @ts-expect-error: a list names no jobs
+  texts.workInBatches((jobs) => jobs.map((job) => job.data.at));
+  // @ts-expect-error: a list names no jobs
   texts.workInBatches((jobs) => Promise.allSettled(jobs.map(async (job) => job.data.at)));
-  // @ts-expect-error: a number is no text
-  texts.workInBatches((jobs) => Promise.allSettled(jobs.map(async () => 1)));
+  // @ts-expect-error: an id is no job
+  texts.workInBatches((jobs) => new Map(jobs.map((job) => [job.id, job.data.at])));
   // @ts-expect-error: a result is missing
   texts.workInBatches(async () => undefined);
   // @ts-expect-error: a number is no text
-  texts.workInBatches((jobs) => jobs.map(() => 1));
+  texts.workInBatches((jobs) => new Map(jobs.map((job) => [job, 1])));
   new JobQueue(run.client, '/any').workInBatches(async () => ({ rows: 2 }));
   new JobQueue<string, void>(run.client, '/void').workInBatches(async (jobs) => {
     expectTypeOf(jobs).toEqualTypeOf<BatchJob<string>[]>();
