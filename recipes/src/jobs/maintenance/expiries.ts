@@ -2,19 +2,18 @@
  * Fails the jobs that have not started by their `expiresAt`. The first workers do that. It only makes the failure prompt:
  * a worker that takes such a job fails it too.
  */
-import { AGAIN, type Next, pollUntil, SLEEP } from '../../waiting/recipe-loop.ts';
-import { READING_AGE_MS_MAX } from '../../work/server-time.ts';
-import { earlierOf, type TicketFolder } from '../dispatch/ticket-folder.ts';
+import { AGAIN, type Next, SLEEP } from '../../waiting/recipe-loop.ts';
 import { TicketIndex } from '../dispatch/ticket-index.ts';
 import { toExpiredFailure } from '../store/errors.ts';
 import type { JobStore } from '../store/job-store.ts';
 import { deleteOp, JobLayout } from '../store/layout.ts';
-import { readPrefixed, type Ticket, timeOf } from '../store/ticket.ts';
+import { readPrefixed, type Ticket } from '../store/ticket.ts';
 import { CHANGES_MAX } from '../transaction/commits.ts';
 import type { NewJob } from '../transaction/new-job.ts';
 import { toDeadLetter } from '../worker/dead-letters.ts';
 import type { Picked } from '../worker/ticket-source.ts';
-import { headStartMsOf, isAmongFirst, type MaintenanceScope } from './scope.ts';
+import { pickDue } from './delays.ts';
+import { isAmongFirst, type MaintenanceScope } from './scope.ts';
 
 export interface ExpiriesOptions<T> {
   readonly store: JobStore<T>;
@@ -39,27 +38,15 @@ export class Expiries<T> {
     const index = this.#index;
     await index.follow(isAmongFirst(view) ? index.folders : []);
     if (await index.listSome()) return AGAIN;
-    const first = () => [...index.occupied].filter(({ length }) => length > 0).reduce(earlierOf, undefined);
-    if (first() === undefined) return SLEEP;
+    if (index.earliest === undefined) return SLEEP;
     await commits.readTime();
-    const ends: Promise<void>[] = [];
-    let waitMs = 0;
-    for (let folder = first(); folder !== undefined && ends.length < CHANGES_MAX; folder = first()) {
-      waitMs = this.#waitMsFor(folder);
-      if (waitMs > 0) break;
-      ends.push(this.#expire(folder.pick() as Picked));
-    }
-    await Promise.all(ends);
-    return ends.length === 0 && waitMs > 0 ? pollUntil(waitMs, READING_AGE_MS_MAX) : AGAIN;
+    const [due, next] = pickDue(this.#scope, index, CHANGES_MAX);
+    await Promise.all(due.map((picked) => this.#expire(picked)));
+    return next;
   }
 
   close(): void {
     this.#index.close();
-  }
-
-  #waitMsFor({ first }: TicketFolder): number {
-    const { view, commits } = this.#scope;
-    return timeOf(first as string) + headStartMsOf(view) - commits.time.earliest;
   }
 
   async #expire(picked: Picked): Promise<void> {
