@@ -4,6 +4,8 @@
  *
  *     <path>/lookout      ephemeral and empty; each write renews the promise
  *
+ * - If the followers of a partition leave a ticket, the monitor creates and deletes `hint-<ticket>` in other partitions, in one
+ *   transaction. That stores nothing, but their followers get the name in an event. Nothing relies on such a hint.
  * - The monitor deletes the znode when a ticket stays, for whatever reason. That wakes all passive workers.
  * - A frozen monitor can't do that. So each passive worker polls the znode, and wakes if it was not renewed.
  * - The monitor also leaves when no jobs arrive. Following all partitions is then free, and nobody reads or writes.
@@ -12,10 +14,11 @@
  * passive worker relies on nothing else that another worker does. Without the znode, no worker is passive.
  */
 import { type CuratorFramework, hasCode, type Stat, type TransactionOp, type Zxid } from 'zookeeper-client-ts';
-import { counterAfter, tryTransaction } from 'zookeeper-client-ts/internal';
+import { counterAfter, internalsOf, tryTransaction } from 'zookeeper-client-ts/internal';
 import { listExisting } from '../../requests/listing.ts';
 import { OneShotWatches } from '../../waiting/one-shot-watches.ts';
-import { type JobLayout, writeOp } from '../store/layout.ts';
+import { createOp, deleteOp, type JobLayout, writeOp } from '../store/layout.ts';
+import { HINT, type TicketIndex } from './ticket-index.ts';
 
 /** What the worker knows at one step. */
 export interface WorkerSituation {
@@ -44,6 +47,8 @@ const QUIET_MS = 3_000;
 /** Being passive for less time has not paid. The next try waits for twice as many tickets, up to the limit. */
 const SHORT_MS = 2_000;
 const PATIENCE_MAX = 16;
+/** If more tickets are left, hardly any worker has room. An older ticket is shown in more partitions. */
+const HINTS_MAX = { tickets: 4, partitions: 4 };
 
 export class Monitor {
   readonly #client: CuratorFramework;
@@ -59,6 +64,7 @@ export class Monitor {
   #newUntil: number;
   /** Multiplies {@link WorkerSituation.ticketsMin}. */
   #patience = 1;
+  #isHinting = false;
 
   constructor(client: CuratorFramework, layout: JobLayout, onStepDue: () => void) {
     this.#client = client;
@@ -70,6 +76,10 @@ export class Monitor {
 
   get isPassive(): boolean {
     return this.#role.kind === 'passive';
+  }
+
+  get isMonitor(): boolean {
+    return this.#role.kind === 'monitor';
   }
 
   /** When {@link step} must run again, by the monotonic clock. */
@@ -102,6 +112,22 @@ export class Monitor {
       case 'monitor':
         return await this.#keepWatch(role, view);
     }
+  }
+
+  /** Shows the tickets that are older than `afterMs`. No step waits for that, because a late renewal would wake all workers. */
+  hint({ folders, occupied }: TicketIndex, afterMs: number): void {
+    const now = this.#client.clock.now();
+    const left = [...occupied].filter(({ length, filledAt }) => length > 0 && filledAt + afterMs <= now);
+    if (this.#isHinting || left.length > HINTS_MAX.tickets) return;
+    const anyPath = () => folders[Math.floor(internalsOf(this.#client).random() * folders.length)]?.path;
+    const sending = left.map(({ path, first, filledAt }) => {
+      const length = Math.min((now - filledAt) / afterMs, HINTS_MAX.partitions);
+      const hints = Array.from({ length }, () => `${anyPath()}/${HINT}${first}`);
+      const ops = hints.flatMap((hint) => [createOp(hint), deleteOp(hint)]);
+      return tryTransaction(this.#client, [{ kind: 'check', path: `${path}/${first}` }, ...ops]);
+    });
+    this.#isHinting = true;
+    void Promise.allSettled(sending).then(() => (this.#isHinting = false));
   }
 
   close(): void {
