@@ -14,19 +14,21 @@ const BURST_JOBS = 20;
 /** Paused workers have read the events of a backlog after this time. */
 const FILLED_MS = 600;
 
-export interface Shapes {
-  readonly busy: Served;
-  readonly restarts: Served;
-  readonly bursts: readonly Served[];
-  readonly backlog: Served;
-}
+const SHAPES = {
+  busy: async (fleet: Fleet) => [await busy(fleet)],
+  restarts: async (fleet: Fleet) => [await restarts(fleet)],
+  bursts: async (fleet: Fleet) => [await burst(fleet), await burst(fleet)],
+  backlog: async (fleet: Fleet) => [await backlog(fleet)],
+};
+export type Shape = keyof typeof SHAPES;
+// `keys` forgets their type.
+export const FLEET_SHAPES = (Object.keys(SHAPES) as Shape[]).filter((shape) => shape.match(process.env.SHAPES ?? ''));
 
-export const runShapes = async (fleet: Fleet): Promise<Shapes> => ({
-  busy: await busy(fleet),
-  restarts: await restarts(fleet),
-  bursts: [await burst(fleet), await burst(fleet)],
-  backlog: await backlog(fleet),
-});
+export async function runShapes(fleet: Fleet): Promise<ReadonlyMap<Shape, readonly Served[]>> {
+  const served = new Map<Shape, Served[]>();
+  for (const shape of FLEET_SHAPES) served.set(shape, await SHAPES[shape](fleet));
+  return served;
+}
 
 function busy({ producer, measure }: Fleet): Promise<Served> {
   const draw = exponential();

@@ -4,10 +4,11 @@
  * SDK on Apache's server, if that is installed.
  *
  * RECIPES selects the groups in {@link GROUPS} by a regular expression. TIME_SCALE multiplies the numbers of jobs and
- * schedules, and the time beside schedules. DRAIN_SECONDS limits the time for which the million is drained.
+ * schedules, and the time beside schedules. DRAIN_SECONDS limits the time for which the million is drained. In `fleet`, SHAPES
+ * selects among `busy`, `restarts`, `bursts` and `backlog`, and SYSTEMS among `ours`, `BullMQ` and `on Apache`, in the same way.
  */
 import { loadavg } from 'node:os';
-import { FLEET_WORKERS, runShapes, type Shapes } from './jobs-fleet.ts';
+import { FLEET_SHAPES, FLEET_WORKERS, runShapes, type Shape } from './jobs-fleet.ts';
 import { Contestant, type Drained, type Load, type Quiet, type Served, type Server, scaled } from './jobs-rounds.ts';
 import type { SystemName } from './jobs-systems.ts';
 import { roundTripsOf, type Trips } from './jobs-trips.ts';
@@ -31,17 +32,21 @@ type Figures = Record<SystemName, number>;
 const GROUPS: Record<string, (servers: Servers, rounds: number) => Promise<void>> = {
   /** What a service meets. `jobs-fleet.ts` has the shapes. */
   async fleet(servers, rounds) {
-    await using apache = makes().includes('Apache ZooKeeper')
-      ? await MeasuredServer.start('Apache ZooKeeper')
-      : undefined;
-    const all = apache === undefined ? servers : new Map(servers).set('on Apache', apache);
+    const isSelected = (system: SystemName) => new RegExp(process.env.SYSTEMS ?? '').test(system);
+    await using apache =
+      isSelected('on Apache') && makes().includes('Apache ZooKeeper')
+        ? await MeasuredServer.start('Apache ZooKeeper')
+        : undefined;
+    const all = new Map([...servers].filter(([system]) => isSelected(system)));
+    if (apache !== undefined) all.set('on Apache', apache);
+    if (all.size === 0 || FLEET_SHAPES.length === 0) throw new Error('SYSTEMS or SHAPES selects nothing that can run');
     const workers = FLEET_WORKERS;
     const round = (each: Contestant) => each.withFleet(runShapes);
     const warmUp = (each: Contestant) => each.drain({ ...timedLoad(workers), jobs: scaled(20 * workers) });
     const results = await alternate(all, { workers }, rounds, round, warmUp);
-    const of = (shape: keyof Shapes) =>
-      new Map([...results].map(([system, shapes]) => [system, shapes.flatMap((each) => each[shape])]));
-    const printSent = (shape: keyof Shapes, max = 12) =>
+    const of = (shape: Shape) =>
+      new Map([...results].map(([system, shapes]) => [system, shapes.flatMap((each) => each.get(shape) ?? [])]));
+    const printSent = (shape: Shape, max = 12) =>
       printRow('replies and events per job', medians(of(shape), 'sent'), { max });
     printRow(`${workers} workers, 60 % busy: from add to the start, median, ms`, waits(of('busy'), 0.5), {
       ratioMax: 2.5,
