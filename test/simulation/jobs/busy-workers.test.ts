@@ -49,3 +49,12 @@ it('workers that may not create hints still start each job soon, and report no e
   expect(waitsMs().at(-1)).toBeLessThan(400);
   expect([producer, ...workers].flatMap(({ errors }) => errors)).toEqual([]);
 });
+
+it('each job of a busy fleet starts once, if only the clients of one server get offers', async () => {
+  const zooCfg = (myid: number) => (myid === 3 ? [] : OFF);
+  const { servers, producer, workers, starts, measure } = await withBusyFleet({ workers: 18, servers: 3, zooCfg });
+  expect(servers.get(3)?.view().mode).toBe('leader');
+  await measure(400, 0.6);
+  expect([starts.length, new Set(starts.map(({ name }) => name)).size]).toEqual([400, 400]);
+  expect([producer, ...workers].flatMap(({ errors }) => errors)).toEqual([]);
+});
