@@ -39,7 +39,7 @@ export type BatchHandler<T, Result, Data> = (
   jobs: BatchJob<T, Data>[],
   batch: { readonly signal: AbortSignal },
 ) =>
-  | Returned<ReadonlyMap<Job<unknown, unknown>, Returned<Result | Error | PromiseSettledResult<Result | Error>>>>
+  | Returned<ReadonlyMap<{ readonly id: string }, Returned<Result | Error | PromiseSettledResult<Result | Error>>>>
   // biome-ignore lint/suspicious/noConfusingVoidType: a handler may return nothing only if a result may be nothing
   | Returned<Result & void>
   | AnyIfUnknown<Result>;
