@@ -58,3 +58,23 @@ it('each job of a busy fleet starts once, if only the clients of one server get 
   expect([starts.length, new Set(starts.map(({ name }) => name)).size]).toEqual([400, 400]);
   expect([producer, ...workers].flatMap(({ errors }) => errors)).toEqual([]);
 });
+
+it('each job of a busy fleet starts once, while workers freeze and the servers restart in turn', async () => {
+  const { world, producer, workers, starts, restart, load } = await withFleet({
+    workers: 18,
+    servers: 3,
+    zooCfg: () => OFF,
+  });
+  for (const id of [1, 2, 3]) {
+    const frozen = workers.filter((_, index) => index % 6 === id);
+    await load(60, GAP_MS, 200);
+    for (const { process } of frozen) world.freeze(process);
+    await load(40, GAP_MS, 200);
+    for (const { process } of frozen) world.thaw(process);
+    await load(60, GAP_MS, 200);
+    await restart(id);
+  }
+  expect([starts.length, new Set(starts.map(({ name }) => name)).size]).toEqual([480, 480]);
+  expect(await producer.perform(() => producer.jobs.counts())).toMatchObject({ done: 480, waiting: 0, running: 0 });
+  expect([producer, ...workers].flatMap(({ errors }) => errors)).toEqual([]);
+});
