@@ -1,19 +1,25 @@
 /**
  * `npm run bench -- growth`: requests and bytes per operation of each recipe, with n and with 10 n participants. They
- * share one client, or have one each. PARTICIPANTS sets n, and RECIPES selects workloads by a regular expression.
+ * share one client, or have one each. PARTICIPANTS sets n, and RECIPES selects workloads by a regular expression. A
+ * second table has all bytes of 200 and of 2,000 contenders of one client.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CuratorFramework, connect, type RequestMessage } from 'zookeeper-client-ts';
 import { portsCountingEvents } from './event-bytes.ts';
 import { WORKLOADS, type Workload } from './growth-cases.ts';
+import { CROWDS } from './growth-crowds.ts';
 import { MeasuredServer } from './servers.ts';
 
 const FEW = Number(process.env.PARTICIPANTS ?? 5);
 const SELECTED = new RegExp(process.env.RECIPES ?? '');
 const GROWTH_MAX = 1.2;
+const CROWD_SIZES = [200, 2_000];
+const CROWD_GROWTH_MAX = 15;
 const REQUESTS = 'tracing:zookeeper:request:asyncEnd';
 const sessionTimeoutMs = 40_000;
+/** The notices of long waits would break the tables. */
+const logger = { debug() {}, info() {}, warn() {}, error: console.error };
 
 /** `bytes` are those of requests and replies, except the replies with `lists` of children. `events` are bytes, too. */
 const MEASURES = ['requests', 'bytes', 'lists', 'events'] as const;
@@ -75,7 +81,7 @@ export async function growth(): Promise<void> {
   await using server = await MeasuredServer.start('ours', undefined, { extendedTypesEnabled: true });
   await using outsider = await connect(server.hosts, { sessionTimeoutMs });
   const meter = new Meter(outsider);
-  const open = () => connect(server.hosts, { sessionTimeoutMs, ports: portsCountingEvents(meter.onEvent) });
+  const open = () => connect(server.hosts, { sessionTimeoutMs, logger, ports: portsCountingEvents(meter.onEvent) });
   await using shared = await open();
   const own = await Promise.all(Array.from({ length: 10 * FEW }, open));
   subscribe(REQUESTS, meter.onRequest);
@@ -93,6 +99,21 @@ export async function growth(): Promise<void> {
       });
       console.log(`| ${name} | ${sharing} | ${cells.join(' | ')} |`);
     }
+  }
+  console.log(`\nKB of all requests and replies. Bold: grows more than ${CROWD_GROWTH_MAX} times.\n`);
+  console.log(`| contenders of one client | ${CROWD_SIZES.join(' | ')} | growth |\n${'| --- '.repeat(4)}|`);
+  for (const [name, crowd] of Object.entries(CROWDS).filter(([name]) => SELECTED.test(name))) {
+    const kilobytes: number[] = [];
+    for (const count of CROWD_SIZES) {
+      const workload: Workload = ({ path }) => crowd(shared, outsider, path, count).then(() => 1);
+      const { bytes, lists } = await meter.measure(workload, [shared], `/g${serial++}`);
+      kilobytes.push((bytes + lists) / 1_000);
+    }
+    const [few = 0, many = 0] = kilobytes;
+    const times = (many / few).toFixed(1);
+    console.log(
+      `| ${name} | ${few.toFixed(0)} | ${many.toFixed(0)} | ${many > few * CROWD_GROWTH_MAX ? `**${times}**` : times} |`,
+    );
   }
   unsubscribe(REQUESTS, meter.onRequest);
   await Promise.all(own.map((client) => client.close()));

@@ -46,7 +46,7 @@ export class Succession {
     const waiting = new AbortController();
     const { signal } = waiting;
     this.#waiting = waiting;
-    znode.onGivenUp(() => waiting.abort());
+    znode.onDoubt(() => znode.isGivenUp && waiting.abort());
     challenge(this.#client, { path, name: znode.name, signal }).catch((error) => this.#report(error, signal));
   }
 

@@ -33,10 +33,11 @@ import type { Returned } from '../call/run-work.ts';
 import { ACQUIRE_HABITS, LOCK_HABITS } from '../habits/redlock.ts';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import { RecipeStateError } from '../lifecycle/recipe-state.ts';
+import { newAttempt } from '../ownership/attempt.ts';
 import { Contender } from '../ownership/contender.ts';
 import { lineNameOf, readLine } from '../ownership/contender-names.ts';
 import { checkMaxHold, type HoldOptions, inheritLimit, limitHold } from '../ownership/hold-limit.ts';
-import { Line } from '../ownership/line.ts';
+import { lineOf } from '../ownership/line.ts';
 import { type NamingOptions, namingOf } from '../ownership/naming.ts';
 import type { OwnedZnode } from '../ownership/owned-znode.ts';
 import { inside, Ownership, OwnershipLostError } from '../ownership/ownership.ts';
@@ -263,7 +264,7 @@ export class FairLock extends Listenable<LockEvents> implements InterProcessLock
 
   async #findFirst(): Promise<FirstInLine | undefined> {
     const { key } = namingOf(this.#client, this.path, { ...this.#options, report: this.#report });
-    return Line.of(this.#client, key)?.readFirst((name) => readContender(this.#client, this.path, name));
+    return lineOf(this.#client, key)?.readFirst((name) => readContender(this.#client, this.path, name));
   }
 
   #enterAs(owner: Held, signal: AbortSignal, askedAt: number): Promise<Ownership> {
@@ -313,7 +314,8 @@ export class FairLock extends Listenable<LockEvents> implements InterProcessLock
         tellIfRevoked();
       },
     });
-    const ownership = await contender[method]({ signal });
+    const attempt = method === 'tryAcquire' ? newAttempt(this.#client) : undefined;
+    const ownership = (await contender.acquireAll({ signal, attempt }))?.[0];
     if (ownership !== undefined && contender.znode !== undefined) {
       granted = this.#noteWon(contender.znode, ownership, askedAt);
       if (this.#events?.has('revoke')) contender.znode.followData();

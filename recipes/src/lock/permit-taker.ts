@@ -8,7 +8,7 @@
  * What must always hold:
  * - A permit is granted only after a list shows it, and the total fits the limit: in that list, or for a call without
  *   the entry lock, when the permit was created. Each caller creates its permits before it counts, so the newest holder
- *   has counted all others.
+ *   has counted all others. Under a high limit, the folder's stat takes the place of the list if it shows room.
  * - A call for one permit that may not wait skips the entry lock, unless the limit is 1. It leaves a permit for each waiter.
  * - Only the first waiter watches the permits, so a release wakes one caller. A small request overtakes a large one only
  *   while there is room for all known waiters. An acquire takes all its permits in one hold of the entry lock, because
@@ -32,6 +32,7 @@ import {
 } from 'zookeeper-client-ts/internal';
 import { toMarkedUuid } from '../children/marked-uuid.ts';
 import { reportUnknownChildren } from '../children/unknown-children.ts';
+import { newAttempt } from '../ownership/attempt.ts';
 import { Contender } from '../ownership/contender.ts';
 import {
   ENTRY_LOCK,
@@ -43,7 +44,8 @@ import {
   sequenceIn,
   UnknownContenderError,
 } from '../ownership/contender-names.ts';
-import { OwnedZnode } from '../ownership/owned-znode.ts';
+import { SHORT_LIST_MAX } from '../ownership/line.ts';
+import { dependOn, OwnedZnode } from '../ownership/owned-znode.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { refuseRivalsOfPermits } from '../ownership/rivals.ts';
 import { WaitNotice } from '../ownership/wait-notice.ts';
@@ -100,6 +102,8 @@ export class PermitTaker {
   #permits: OwnedZnode[] = [];
   /** The permits in the latest list, oldest first. */
   #listed: readonly string[] = [];
+  /** The number of permits in that list, or in a later stat. */
+  #count = 0;
   /** Present while it waits for the entry lock. `early` is an attempt meanwhile, whose success aborts `enough`. */
   #waiting: { readonly enough: AbortController; early: Promise<Permits | undefined> | undefined } | undefined;
 
@@ -146,7 +150,7 @@ export class PermitTaker {
     const { signal, mayWait } = this.#request;
     // A lost connection ends the entry lock too. If its znode has survived, it is ours again at once.
     if (!this.#entry?.isHeld() && (!mayWait || this.#permits.length > 0)) {
-      this.#entry = await this.#contender.tryAcquire({ signal });
+      this.#entry = (await this.#contender.acquireAll({ signal, attempt: newAttempt(this.#parts.client) }))?.[0];
     }
     if (!this.#entry?.isHeld()) {
       // Permits that wait without the entry lock could block its holder.
@@ -192,8 +196,8 @@ export class PermitTaker {
       return room + gone > unlisted ? AGAIN : done(undefined);
     }
     looks.tried++;
-    await this.#makePermits();
     const wanted = look.waiters.length + unlisted;
+    await this.#makePermits(wanted);
     for (const permit of this.#room < wanted ? this.#permits : [])
       if ((await look.totalWith(permit, this.#listed, signal)) + wanted > limit.getCount()) return done(undefined);
     const granted = this.#grant();
@@ -214,8 +218,8 @@ export class PermitTaker {
   async #awaitRoom(): Promise<Next<never>> {
     const { signal } = this.#request;
     const path = this.#permitsPath;
-    this.#note(await this.#watches.read(path, (watcher) => childrenOf(this.#parts.client, path, { signal, watcher })));
-    if (this.#room >= 0 || !this.#areListed) return AGAIN;
+    const list = await this.#watches.read(path, (watcher) => childrenOf(this.#parts.client, path, { signal, watcher }));
+    if (!this.#note(list) || this.#room >= 0) return AGAIN;
     this.#notice.waitFor(() => ({ what: `for ${this.#describeHolders()}` }));
     return SLEEP;
   }
@@ -228,9 +232,9 @@ export class PermitTaker {
     const { exclusion } = this.#parts;
     const { signal, mayWait, owner } = this.#request;
     const [permit] = this.#permits;
-    if (exclusion === undefined || permit === undefined || permit.hasBase) return true;
+    if (exclusion === undefined || permit === undefined || permit.base?.isHeld()) return true;
     const place = await exclusion[mayWait ? 'acquire' : 'tryAcquire']({ signal, owner });
-    if (place !== undefined) permit.dependOn(place);
+    if (place !== undefined) dependOn(permit, place);
     return place !== undefined;
   }
 
@@ -277,45 +281,53 @@ export class PermitTaker {
   /**
    * Creates the missing permits in parallel, and returns whether they fit the limit. The list request is pipelined
    * behind the creates, because each extra round trip delays all waiters while permits are free.
+   * @param spare how much room a stat must show. With less, the permits are listed.
    */
-  async #makePermits(): Promise<boolean> {
-    const { client, path, data, exclusion } = this.#parts;
+  async #makePermits(spare = 0): Promise<boolean> {
+    const { client, path, data, exclusion, limit } = this.#parts;
     const { quantity, signal } = this.#request;
     const mode = CreateMode.EPHEMERAL_SEQUENTIAL;
     const options = { mode, data, containers: true, protect: true, storingStat: true, signal } as const;
     const mark = () => exclusion && { [PROTECTED_ID]: toMarkedUuid(randomUuid(internalsOf(client).random)) };
-    const list = async (): Promise<readonly string[]> => {
-      const listing = childrenOf(client, this.#permitsPath, { signal });
-      // A semaphore mutex looks for rivals when it joins the line.
-      return (await Promise.all([listing, exclusion ? undefined : refuseRivalsOfPermits({ client, path, signal })]))[0];
-    };
+    // A semaphore mutex looks for rivals when it joins the line.
+    const withLook = async <T>(reading: Promise<T>): Promise<T> =>
+      (await Promise.all([reading, exclusion ? undefined : refuseRivalsOfPermits({ client, path, signal })]))[0];
+    const list = () => withLook(childrenOf(client, this.#permitsPath, { signal }));
+    const isHigh = limit.getCount() > SHORT_LIST_MAX;
+    const count = () => (isHigh ? withLook(client.checkExists(this.#permitsPath, { signal })) : list());
     for (;;) {
       const making = Array.from({ length: quantity - this.#permits.length }, async () => {
         const made = await bookkeeping(client).create(joinPath(this.#permitsPath, PERMIT), { ...options, ...mark() });
         this.#permits.push(new OwnedZnode(client, made, { id: '' }));
       });
-      const listing = list();
+      const counting = count();
       // Each permit that is made must be recorded before a failure ends the call.
-      await Promise.allSettled([listing, ...making]);
+      await Promise.allSettled([counting, ...making]);
       await Promise.all(making);
-      this.#note(await listing);
-      // If a create was retried or needed parents, the list is older than the permits.
-      if (!this.#areListed) this.#note(await list());
-      if (this.#areListed) return this.#room >= 0;
+      // If a create was retried or needed parents, the first answer is older than the permits.
+      let areCounted = this.#note(await counting) || this.#note(await count());
+      if (isHigh && (!areCounted || this.#room < spare)) areCounted = this.#note(await list());
+      if (areCounted) return this.#room >= 0;
       await this.#giveBack();
     }
   }
 
-  #note(children: readonly string[]): void {
-    const { names, strangers } = lineUp(children, PERMIT);
+  /**
+   * Returns whether the answer counts all our permits, and they belong to the present session.
+   * @param found the children of their folder, or its stat, which counts unknown children too
+   */
+  #note(found: string[] | Stat | undefined = []): boolean {
+    const areAll = (isCounted: (permit: OwnedZnode) => boolean) =>
+      this.#permits.every((permit) => permit.isOfThisSession && isCounted(permit));
+    if (!Array.isArray(found)) {
+      this.#count = found.numChildren;
+      return areAll(({ token }) => found.czxid <= token && token <= found.pzxid);
+    }
+    const { names, strangers } = lineUp(found, PERMIT);
     reportUnknownChildren(this.#parts.report, UnknownContenderError, this.#permitsPath, strangers);
-    this.#listed = names;
-  }
-
-  /** Whether the latest list shows all our permits, and they belong to the present session. */
-  get #areListed(): boolean {
-    const listed = new Set(this.#listed);
-    return this.#permits.every((permit) => permit.isOfThisSession && listed.has(permit.name));
+    [this.#listed, this.#count] = [names, names.length];
+    const listed = new Set(names);
+    return areAll(({ name }) => listed.has(name));
   }
 
   /** A create may be repeated in a later session, while another caller has the entry lock. Its token may then be too low. */
@@ -324,9 +336,9 @@ export class PermitTaker {
     return this.#permits.every(({ sessionId, token }) => sessionId === entry?.sessionId && token > entry.token);
   }
 
-  /** The number of free permits in the latest list. Negative if ours don't fit. */
+  /** The number of free permits at the latest count. Negative if ours don't fit. */
   get #room(): number {
-    return this.#parts.limit.getCount() - this.#listed.length;
+    return this.#parts.limit.getCount() - this.#count;
   }
 
   readonly #describeHolders = (): string => {

@@ -14,7 +14,7 @@ import { CreateMode, type CuratorFramework, hasCode, joinPath, nameOf, ZooKeeper
 import { internalsOf, REPEATABLE, randomUuid, shareClasses } from 'zookeeper-client-ts/internal';
 import { checkRecipe } from '../call/recipe-arguments.ts';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
-import { Line } from '../ownership/line.ts';
+import { lineOf } from '../ownership/line.ts';
 import { OwnedZnode } from '../ownership/owned-znode.ts';
 import { type Ownership, OwnershipLostError } from '../ownership/ownership.ts';
 import { isLate, refuseIfStopped } from '../ownership/stopped-counter.ts';
@@ -99,7 +99,7 @@ export class InterProcessReadWriteLock {
     if (isLate(Number(sequence)))
       await refuseIfStopped(this.#client, this.path, { refused: 'the writer can not downgrade', signal });
     const path = joinPath(this.path, `_c_${uuid}-${READER}${sequence}`);
-    Line.of(this.#client, this.path)?.noteDowngrade(nameOf(writing.path));
+    lineOf(this.#client, this.path)?.noteDowngrade(nameOf(writing.path));
     const create = writing.op.create(path, {
       mode: CreateMode.EPHEMERAL,
       data: this.#data ?? internalsOf(this.#client).lockData,

@@ -28,7 +28,7 @@ import type { Returned } from '../call/run-work.ts';
 import { type ErrorEvents, RecipeEvents } from '../lifecycle/error-events.ts';
 import { PERMITS, readLine } from '../ownership/contender-names.ts';
 import { type HoldOptions, limitHold } from '../ownership/hold-limit.ts';
-import { Line } from '../ownership/line.ts';
+import { lineOf } from '../ownership/line.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { OwnershipLog } from '../ownership/ownership-log.ts';
 import { snapshot } from '../serializer/snapshot.ts';
@@ -214,7 +214,7 @@ export class InterProcessSemaphoreV2 extends Listenable<ErrorEvents> implements 
   /** The oldest permit. A semaphore mutex that has its permit waits for another kind of lock instead. */
   async #findFirst(): Promise<FirstInLine | undefined> {
     const client = this.#client;
-    const line = this.exclusion && Line.of(client, this.path);
+    const line = this.exclusion && lineOf(client, this.path);
     if (line !== undefined) return line.readFirst((name) => readContender(client, this.path, name));
     const folder = joinPath(this.path, PERMITS);
     return readContender(client, folder, (await readLine(client, folder, { lineName: PERMIT }))[0]);

@@ -31,11 +31,13 @@ export class CallOrder {
   overtakersOf({ token }: OwnedZnode): OwnedZnode[] {
     return [...(this.unplaced?.values() ?? [])].filter((other) => other.token < token);
   }
+}
 
-  /** Resolves when all present calls have a place in the line, or have given up. */
-  async placed(): Promise<void> {
-    await Promise.all(this.last?.withEarlier().map((call) => call.placed()) ?? []);
-  }
+/** Resolves when all present calls have a place in the line, or have given up. */
+export async function whenPlaced({ last }: CallOrder): Promise<void> {
+  const placed: (Promise<void> | undefined)[] = [];
+  for (let call = last; call !== undefined; call = call.earlier) placed.push(call.placed());
+  await Promise.all(placed);
 }
 
 /** One acquire, until it is granted or has failed. */
@@ -117,10 +119,8 @@ export class OrderedCall {
     this.#tellPlaced();
   }
 
-  withEarlier(): OrderedCall[] {
-    const calls: OrderedCall[] = [];
-    for (let each: OrderedCall | undefined = this; each !== undefined; each = each.#earlier) calls.push(each);
-    return calls;
+  get earlier(): OrderedCall | undefined {
+    return this.#earlier;
   }
 
   placed(): Promise<void> | undefined {

@@ -2,9 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { ClientClosedError, ConnectionLossError, NoAuthError, nameOf } from 'zookeeper-client-ts';
 import { toSessionId } from 'zookeeper-protocol-ts';
 import { type FakeClient, FakeServers, settle } from '../fake-client.fixture.ts';
+import { newAttempt } from './attempt.ts';
 import { Contender } from './contender.ts';
 import { type LineName, UnknownContenderError } from './contender-names.ts';
-import { Line } from './line.ts';
+import { lineOf } from './line.ts';
 import type { Ownership } from './ownership.ts';
 
 describe('Contender', () => {
@@ -242,24 +243,25 @@ describe('Contender', () => {
     expect(second.waiting.ownership?.isHeld()).toBe(true);
   });
 
-  describe('tryAcquire', () => {
+  describe('an attempt', () => {
+    const attempt = async ({ contender, client, stop: { signal } }: ReturnType<typeof contend>) =>
+      (await contender.acquireAll({ signal, attempt: newAttempt(client.framework) }))?.[0];
+
     it('is granted to the first', async () => {
-      const { contender, stop } = contend(new FakeServers().newClient().start());
-      expect((await contender.tryAcquire(stop))?.isHeld()).toBe(true);
+      expect((await attempt(contend(new FakeServers().newClient().start())))?.isHeld()).toBe(true);
     });
 
     it('is undefined behind somebody else, and leaves neither znode nor watch', async () => {
       const servers = new FakeServers();
       await line(servers, 1);
-      const { contender, stop } = contend(servers.newClient().start());
-      expect(await contender.tryAcquire(stop)).toBeUndefined();
+      expect(await attempt(contend(servers.newClient().start()))).toBeUndefined();
       expect(servers.znodes.size).toBe(1);
       expect(servers.watches).toHaveLength(1);
     });
 
     it('waits for a connection, because only a server knows whether the lock is free', async () => {
-      const { contender, stop, client } = contend(new FakeServers().newClient());
-      const trying = contender.tryAcquire(stop);
+      const client = new FakeServers().newClient();
+      const trying = attempt(contend(client));
       await settle();
       client.start();
       expect((await trying)?.isHeld()).toBe(true);
@@ -446,7 +448,7 @@ describe('Contender', () => {
       await client.framework.delete([...servers.znodes.keys()][0] ?? '');
       await settle();
       const path = writer?.waiting.ownership?.path ?? '';
-      Line.of(client.framework, PATH)?.noteDowngrade(nameOf(path));
+      lineOf(client.framework, PATH)?.noteDowngrade(nameOf(path));
       const reader = servers.create(path.replace('__WRIT__', '__READ__'), '', client.sessionId);
       await writer?.contender.leave();
       await settle();

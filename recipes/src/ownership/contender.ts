@@ -16,19 +16,10 @@
  */
 
 import { type CuratorFramework, hasCode } from 'zookeeper-client-ts';
-import {
-  getOrCreate,
-  internalsOf,
-  isOutage,
-  type NewChild,
-  unlessAborted,
-  workloadOf,
-} from 'zookeeper-client-ts/internal';
-import { childrenOf } from '../requests/listing.ts';
+import type { NewChild } from 'zookeeper-client-ts/internal';
 import { AGAIN, done, type Next, PAUSE, RecipeLoop, SLEEP, sleepFor } from '../waiting/recipe-loop.ts';
-import { lineNameOf } from './contender-names.ts';
 import { LockNode } from './lock-node.ts';
-import { type Naming, type NamingOptions, namingOf } from './naming.ts';
+import { type NamingOptions, namingOf } from './naming.ts';
 import type { OwnedZnode, OwnedZnodeOptions } from './owned-znode.ts';
 import type { Ownership } from './ownership.ts';
 
@@ -53,8 +44,8 @@ export interface ContenderOptions
 
 interface LockCall {
   readonly signal: AbortSignal;
-  /** Whether it waits for other contenders. It always waits for a server. */
-  readonly mayWait: boolean;
+  /** Present if it does not wait for other contenders. It always waits for a server. */
+  readonly attempt?: LockAttempt | undefined;
   /** See {@link Contender.acquireWithRetries}. */
   readonly onRefusal?: ((error: unknown) => void) | undefined;
 }
@@ -65,18 +56,13 @@ interface Predecessors {
   readonly names: readonly string[];
 }
 
-interface NamedLock {
-  readonly path: string;
-  readonly naming: Naming;
-}
-
 let callCount = 0;
 
 /** One contender, with one `acquire` at a time, and at most one znode in each of its lines. */
 export class Contender {
   readonly #client: CuratorFramework;
   readonly #options: ContenderOptions;
-  readonly #lines: readonly NamedLock[];
+  readonly #lines: readonly Pick<LockNode, 'path' | 'naming'>[];
   readonly #loop: RecipeLoop;
   /** Those of the latest call. A list that has stepped aside has only the one that waits. */
   #nodes: readonly LockNode[] = [];
@@ -84,8 +70,6 @@ export class Contender {
   #whole: readonly LockNode[] | undefined;
   /** Present from the first wait of a list. */
   #patience: ContenderPatience | undefined;
-  /** Whether the latest call has passed {@link #isStillTaken}. */
-  #hasLooked = false;
 
   /** @param paths several need `batcher` and `newPatience`, and must differ */
   constructor(client: CuratorFramework, paths: string | readonly string[], options: ContenderOptions) {
@@ -110,27 +94,22 @@ export class Contender {
    */
   async acquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership> {
     // Only a call that may not wait ends without a grant.
-    return (await this.acquireAll({ signal, mayWait: true }))?.[0] as Ownership;
-  }
-
-  /** Like {@link acquire}, but leaves and resolves to undefined if another contender blocks it. */
-  async tryAcquire({ signal }: { readonly signal: AbortSignal }): Promise<Ownership | undefined> {
-    return (await this.acquireAll({ signal, mayWait: false }))?.[0];
+    return (await this.acquireAll({ signal }))?.[0] as Ownership;
   }
 
   /**
    * Like {@link acquire}, for long-lived participants. A refusal, such as a missing permission, goes to `onRefusal`.
    * The contender then joins again, because an operator may fix the cause. No other call waits for that.
    */
-  async acquireWithRetries({ signal, onRefusal }: Omit<LockCall, 'mayWait'>): Promise<Ownership> {
+  async acquireWithRetries({ signal, onRefusal }: Omit<LockCall, 'attempt'>): Promise<Ownership> {
     const leaveAndTell = (error: unknown): void => {
       this.leave().catch(this.#options.report);
       onRefusal?.(error);
     };
-    return (await this.acquireAll({ signal, mayWait: true, onRefusal: leaveAndTell }))?.[0] as Ownership;
+    return (await this.acquireAll({ signal, onRefusal: leaveAndTell }))?.[0] as Ownership;
   }
 
-  /** Like {@link acquire} or {@link tryAcquire}, with a handle for each line. */
+  /** Like {@link acquire}, with a handle for each line. An attempt leaves and resolves to undefined if it is blocked. */
   async acquireAll(call: LockCall): Promise<Ownership[] | undefined> {
     const nodes = this.#enterLines(call);
     try {
@@ -162,7 +141,6 @@ export class Contender {
       ({ path, naming }, index) =>
         new LockNode({ client, path, naming, znode: earlier[index]?.znode, callNumber, handsOver, wake }),
     );
-    this.#hasLooked = false;
     this.#whole = undefined;
     this.#patience = undefined;
     return this.#nodes;
@@ -183,35 +161,22 @@ export class Contender {
     const predecessors = await this.#findPredecessors(call);
     if (predecessors === 'lost') return await this.#startOver();
     if (predecessors === 'none') return await this.#confirmAndGrant(call);
-    if (call.mayWait) return await this.#watch(predecessors, call);
-    noteTaken(this.#client, predecessors.node);
+    if (call.attempt === undefined) return await this.#watch(predecessors, call);
+    call.attempt.noteTaken(predecessors.node);
     return done(undefined);
   }
 
   /** Undefined once the znodes exist, and stand behind those of this client's earlier calls. */
-  async #createInCallOrder({ signal, mayWait }: LockCall): Promise<Next<undefined> | undefined> {
+  async #createInCallOrder({ signal, attempt }: LockCall): Promise<Next<undefined> | undefined> {
     if (this.znode === undefined) {
-      if (!mayWait && (await this.#isStillTaken(signal))) return done(undefined);
+      if (attempt && (await attempt.isStillTaken(this.#nodes, signal))) return done(undefined);
       if (!this.#nodes.every((node) => node.mayJoin())) return SLEEP;
       if (!(await this.#create(signal))) return PAUSE;
       this.#options.onJoined?.();
     }
-    const places = LockNode.takePlaces(this.#nodes, mayWait);
+    const places = LockNode.takePlaces(this.#nodes, !attempt);
     if (places === 'lost') return this.#startOver();
     return places === 'taken' ? undefined : SLEEP;
-  }
-
-  /** Prepares a call that may not wait. See {@link takenLocks}. */
-  async #isStillTaken(signal: AbortSignal): Promise<boolean> {
-    const client = this.#client;
-    // A znode that this client has given up, and is still deleting, would pass for another contender.
-    const cleanUp = internalsOf(client).cleanUp;
-    if (cleanUp !== undefined) await unlessAborted(cleanUp, signal);
-    const doubted = this.#hasLooked ? [] : this.#nodes.filter((node) => wasTaken(client, node));
-    this.#hasLooked = true;
-    if (doubted.length === 0) return false;
-    flushBatcher(client);
-    return (await Promise.all(doubted.map((node) => isTaken(client, node, signal)))).includes(true);
   }
 
   /** False if the server is too busy. */
@@ -222,19 +187,13 @@ export class Contender {
       if (batcher === undefined) {
         flushBatcher(this.#client);
         await nodes[0]?.join(this.#options, signal);
-      } else await this.#joinBatched(batcher, signal);
+      } else await batcher.join({ lines: nodes, options: this.#options, signal, wake: this.#loop.wake });
       return true;
     } catch (error) {
       for (const node of nodes) node.leave();
       if (hasCode(error, 'THROTTLED_OP')) return false;
       throw error;
     }
-  }
-
-  async #joinBatched(batcher: Batcher, signal: AbortSignal): Promise<void> {
-    const lines = this.#nodes;
-    const joined = await batcher.join({ lines, options: this.#options, signal, wake: this.#loop.wake });
-    for (const [index, { znode, isAlone }] of joined.entries()) lines[index]?.noteJoined(znode, isAlone);
   }
 
   /** Those of the first line that has any. `lost`: one of our znodes is not in its line. */
@@ -267,7 +226,7 @@ export class Contender {
     await Promise.all(others.map((node) => node.leave())).catch(this.#options.report);
   }
 
-  async #confirmAndGrant({ signal, mayWait }: LockCall): Promise<Next<Ownership[]>> {
+  async #confirmAndGrant({ signal, attempt }: LockCall): Promise<Next<Ownership[]>> {
     if (this.#whole !== undefined) return this.#startOver();
     const nodes = this.#nodes;
     if (!nodes.every(isConfirmed)) {
@@ -276,10 +235,10 @@ export class Contender {
     }
     if (this.#options.batcher !== undefined) await this.#options.batcher.whenMayGrant();
     // An earlier caller may have lost its place meanwhile.
-    if (!nodes.every(isConfirmed) || LockNode.takePlaces(nodes, mayWait) !== 'taken') return AGAIN;
+    if (!nodes.every(isConfirmed) || LockNode.takePlaces(nodes, !attempt) !== 'taken') return AGAIN;
     const handles = nodes.map(({ znode }) => znode?.grant()).filter((handle) => handle !== undefined);
     if (handles.length < nodes.length) return this.#startOver();
-    if (!mayWait) for (const node of nodes) noteFree(this.#client, node);
+    for (const node of nodes) attempt?.noteFree(node);
     return handles.every((handle) => handle.isHeld()) ? done(handles) : PAUSE;
   }
 
@@ -297,58 +256,6 @@ export class Contender {
 
 const isConfirmed = ({ znode }: LockNode): boolean => znode?.isConfirmed ?? false;
 
-/** Past this length of all their paths, the locks are forgotten. That costs each a refused join. */
-const CHARACTERS_MAX = 1_000_000;
-
-/**
- * The locks that a client found taken at its last call that may not wait. Its next such call looks before it joins.
- *
- * A refused caller's znode stays for a round trip, and passes for a holder meanwhile. If calls came faster than that,
- * each would be refused for the one before it. A look leaves no znode, so the line runs empty, and the next caller wins.
- * Other locks are joined without a look, which saves a free lock a round trip.
- */
-const takenLocks = new WeakMap<object, { readonly keys: Set<string>; characters: number }>();
-
-/** The views of a client share their workload. A program may make one for each call, as `withSession` does. */
-const takenOf = (client: CuratorFramework) =>
-  getOrCreate(takenLocks, workloadOf(client), () => ({ keys: new Set<string>(), characters: 0 }));
-
-/** A lock may be free for readers, and taken for writers. */
-const keyOf = ({ namespace }: CuratorFramework, { naming }: NamedLock): string =>
-  `${naming.lineName}${namespace}${naming.key}`;
-
-const wasTaken = (client: CuratorFramework, lock: NamedLock): boolean => takenOf(client).keys.has(keyOf(client, lock));
-
-function noteTaken(client: CuratorFramework, lock: NamedLock): void {
-  const [taken, key] = [takenOf(client), keyOf(client, lock)];
-  if (taken.keys.has(key)) return;
-  if (taken.characters > CHARACTERS_MAX) {
-    taken.keys.clear();
-    taken.characters = 0;
-  }
-  taken.keys.add(key);
-  taken.characters += key.length;
-}
-
-function noteFree(client: CuratorFramework, lock: NamedLock): void {
-  const [taken, key] = [takenOf(client), keyOf(client, lock)];
-  if (taken.keys.delete(key)) taken.characters -= key.length;
-}
-
-/** Whether a new contender would have a predecessor. One round trip, and no write. */
-async function isTaken(client: CuratorFramework, { path, naming }: NamedLock, signal: AbortSignal): Promise<boolean> {
-  try {
-    // Without the sync, a follower could show a holder whose release the program already knows of.
-    const [, children] = await Promise.all([client.sync(path, { signal }), childrenOf(client, path, { signal })]);
-    const blocks = (name: string) => naming.lineName !== '__READ__' || lineNameOf(name) !== '__READ__';
-    return naming.lineUp(children).names.some(blocks);
-  } catch (error) {
-    if (signal.aborted || isOutage(error)) throw error;
-    // The join meets any lasting error, and knows what to do about it.
-    return false;
-  }
-}
-
 /**
  * The batcher of each client that has one. `lockManager` and shards hand it in, and `lockManager` also the patience of
  * a list. So the bundle of a mutex or an election has neither.
@@ -359,8 +266,8 @@ export const flushBatcher = (client: CuratorFramework): void => batchers.get(cli
 
 /** See `lock-batcher.ts`. */
 export interface Batcher {
-  /** One attempt, in the order of `lines`. If it rejects, no znode stays behind. A sent request outlasts the signal. */
-  join(joiner: Joiner): Promise<Joined[]>;
+  /** One attempt to give each line its znode. If it rejects, no znode stays behind. A sent request outlasts the signal. */
+  join(joiner: Joiner): Promise<void>;
   /** Sends what waits for the end of the turn, so that the client's next request comes after it. */
   flush(): void;
   /** Many grants that share a reply, or need none, would not let the event loop turn. Each awaits this first. */
@@ -376,10 +283,12 @@ export interface Joiner {
   readonly wake: () => void;
 }
 
-export interface Joined {
-  readonly znode: OwnedZnode;
-  /** Whether the server has shown it as the only child of its folder. */
-  readonly isAlone: boolean;
+/** See `attempt.ts`. The caller hands it in, so the bundle of an election lacks it. */
+export interface LockAttempt {
+  /** Call it before a join. */
+  isStillTaken(nodes: readonly LockNode[], signal: AbortSignal): Promise<boolean>;
+  noteTaken(node: LockNode): void;
+  noteFree(node: LockNode): void;
 }
 
 /** See `list-patience.ts`. */

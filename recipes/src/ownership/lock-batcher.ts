@@ -27,14 +27,14 @@ import { type BatchLimits, toBatches } from '../requests/batches.ts';
 import { mayMultiRead, tryMultiRead } from '../requests/reader.ts';
 import { waitToStart } from '../waiting/starts.ts';
 import { TurnBatches } from '../waiting/turn-batches.ts';
-import { type Batcher, batchers, type ContenderOptions, type Joined, type Joiner } from './contender.ts';
+import { type Batcher, batchers, type ContenderOptions, type Joiner } from './contender.ts';
 import { deleteNowOrLater } from './delete-now-or-later.ts';
 import type { Line } from './line.ts';
 import { type Cover, OwnedZnode } from './owned-znode.ts';
 import { LeaseWatch } from './ownership.ts';
 
 interface Join extends Joiner {
-  readonly resolve: (joined: Joined[]) => void;
+  readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
   /** The refusals that no wrong guess explains. */
   futileAttempts: number;
@@ -80,7 +80,7 @@ export class LockBatcher implements Batcher {
     return getOrCreate(batchers, client, () => new LockBatcher(client));
   }
 
-  join({ lines, options, signal, wake }: Joiner): Promise<Joined[]> {
+  join({ lines, options, signal, wake }: Joiner): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#joins.push({ lines, options, signal, wake, resolve, reject, futileAttempts: 0, folders: [] });
       this.#batches.sendInTime();
@@ -116,7 +116,7 @@ export class LockBatcher implements Batcher {
       }
       void this.#create(some, children, toRead);
     }
-    for (const line of toList) void line.list();
+    for (const line of toList) line.lookBehindCreate({ watches: false });
   }
 
   #toChildren({ lines, folders, options: { data, creator, isContended } }: Join): Child[] {
@@ -158,14 +158,15 @@ export class LockBatcher implements Batcher {
     let index = 0;
     for (const { lines, options, wake, resolve } of joins) {
       const { id, onData } = options;
-      const toJoined = ({ known, makesFolder }: Child): Joined => {
+      for (const node of lines) {
+        const { known, makesFolder } = children[index] as Child; // There is one for each line of each join.
         const created = { path: paths[index++] ?? '', stat };
         const remove = (path: string) => this.#leave(path, known, options);
         const deferred = new DeferredWatch(this.#newZnodes, stateChanges, wake);
         const znode = new OwnedZnode(this.#client, created, { id, onData, remove }, deferred);
-        return { znode, isAlone: makesFolder || (onlyChildren?.has(znode.name) ?? false) };
-      };
-      resolve(children.slice(index, index + lines.length).map(toJoined));
+        node.noteJoined(znode, makesFolder || (onlyChildren?.has(znode.name) ?? false));
+      }
+      resolve();
     }
   }
 

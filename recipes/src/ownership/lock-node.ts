@@ -6,7 +6,7 @@ import { type FirstInLine, shorten, toContender } from '../call/acquire-timeout.
 import { OneShotWatches } from '../waiting/one-shot-watches.ts';
 import { OrderedCall } from './call-order.ts';
 import { isProtected, lineNameOf, SEMAPHORE_MUTEX } from './contender-names.ts';
-import { Line, type Place, SiblingWatch } from './line.ts';
+import { Line, type Place } from './line.ts';
 import type { Naming } from './naming.ts';
 import { OwnedZnode, type OwnedZnodeOptions } from './owned-znode.ts';
 import { type Wait, WaitNotice } from './wait-notice.ts';
@@ -26,6 +26,7 @@ interface LockNodeParts {
 }
 
 const NONE: readonly string[] = [];
+const BEHIND_US: Wait = { what: 'behind another call of this client', hasNoHint: true };
 
 export class LockNode {
   readonly path: string;
@@ -86,11 +87,9 @@ export class LockNode {
     this.#isFirst = isAlone;
   }
 
-  /** The server executes requests in order, so the list that follows our create shows our znode in one round trip. */
   async join(options: OwnedZnodeOptions, signal: AbortSignal): Promise<void> {
     const creating = this.naming.create(signal);
-    const siblings = this.line.isForOne ? new SiblingWatch(this.#client, this.path) : undefined;
-    if (siblings !== undefined) void this.line.list(siblings);
+    const siblings = this.line.isForOne ? this.line.lookBehindCreate({ watches: true }) : undefined;
     try {
       this.#znode = new OwnedZnode(this.#client, await creating, options, siblings);
     } catch (error) {
@@ -122,8 +121,7 @@ export class LockNode {
     this.#call?.noteJoined(znode, isBehind);
     if (!isBehind || (!mayWait && this.#awaitsOvertaker(znode))) return false;
     // A free lock that nobody else here asks for needs no place.
-    if (!this.#isFirst || !this.line.isForOne)
-      this.#place ??= this.line.join(znode.name, this.naming, this.#handsOver ? znode : undefined);
+    if (!this.#isFirst || !this.line.isForOne) this.#place ??= this.line.join(znode, this.naming, this.#handsOver);
     return true;
   }
 
@@ -138,7 +136,7 @@ export class LockNode {
 
   #listenTo(other: OwnedZnode | undefined): void {
     this.#stopListening?.();
-    this.#stopListening = other?.onGivenUp(this.#wake);
+    this.#stopListening = other?.onDoubt(this.#wake);
   }
 
   #isGivenUp(name: string): boolean {
@@ -170,7 +168,7 @@ export class LockNode {
     this.#listenTo(neighbour);
     // While our znode is new, nobody needs the server. It wakes us when it no longer is.
     if (neighbour !== undefined && this.#handsOver && znode.isConfirmed && !znode.isWatched) return true;
-    this.#predecessors ??= new PredecessorWatch(this.#client, this.path, this.naming, (gone) => {
+    this.#predecessors ??= new PredecessorWatch(this.#client, this, (gone) => {
       if (gone !== undefined) this.#place?.noteGone(gone);
       this.#wake();
     });
@@ -209,8 +207,7 @@ export class LockNode {
  */
 class PredecessorWatch {
   readonly #client: CuratorFramework;
-  readonly #path: string;
-  readonly #hasPlainName: boolean;
+  readonly #node: LockNode;
   readonly #onChange: (gone: string | undefined) => void;
   readonly #watches: OneShotWatches;
   readonly #notice: WaitNotice;
@@ -218,17 +215,11 @@ class PredecessorWatch {
   readonly #descriptions = new Map<string, () => Wait>();
 
   /** @param onChange called when a watch is used up, with the predecessor's name if it is gone */
-  constructor(
-    client: CuratorFramework,
-    path: string,
-    { hasPlainName }: Pick<Naming, 'hasPlainName'>,
-    onChange: (gone: string | undefined) => void,
-  ) {
+  constructor(client: CuratorFramework, node: LockNode, onChange: (gone: string | undefined) => void) {
     this.#client = client;
-    this.#path = path;
-    this.#hasPlainName = hasPlainName;
+    this.#node = node;
     this.#onChange = onChange;
-    this.#notice = new WaitNotice(client, path);
+    this.#notice = new WaitNotice(client, node.path);
     this.#watches = new OneShotWatches(client, ({ type, path }) => {
       this.#descriptions.delete(nameOf(path));
       onChange(type === EventType.NodeDeleted ? nameOf(path) : undefined);
@@ -248,8 +239,11 @@ class PredecessorWatch {
   }
 
   async #watchOne(name: string, signal: AbortSignal): Promise<void> {
-    const path = joinPath(this.#path, name);
+    const path = joinPath(this.#node.path, name);
     if (this.#watches.has(path)) return;
+    // A neighbour that watches itself wakes us when that watch ends.
+    const neighbour = this.#node.line.neighbour(name);
+    if (neighbour?.isWatched && neighbour.isOfThisSession) return void this.#descriptions.set(name, () => BEHIND_US);
     try {
       const { data, stat } = await this.#watches.read(path, (watcher) =>
         // The predecessor's client may use another compression setting.
@@ -270,10 +264,10 @@ class PredecessorWatch {
         hasNoHint: true,
       };
     // Java's mutex can be entered again, so a ported program may wait for itself.
-    if (sessionId === this.#client.sessionId) return { what: 'behind another call of this client', hasNoHint: true };
+    if (sessionId === this.#client.sessionId) return BEHIND_US;
     const what = `behind ${isNameless ? `the session ${toHex(sessionId)}` : shorten(data)}`;
     const name = nameOf(znode);
-    if (this.#hasPlainName || isProtected(name)) return { what };
+    if (this.#node.naming.hasPlainName || isProtected(name)) return { what };
     const remedy = `give your mutex or election { plainName: '${lineNameOf(name)}' }`;
     return { what: `${what}, at ${name}. If its library sorts by whole names, it may wait for us too: ${remedy}` };
   }

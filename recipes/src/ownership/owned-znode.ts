@@ -57,6 +57,8 @@ export class OwnedZnode {
   /** The session that owns the znode. */
   readonly sessionId: SessionId;
   readonly token: Zxid;
+  /** Later grants use its token, and deleting the znode releases it. See {@link dependOn}. */
+  base: Ownership | undefined;
   readonly #client: CuratorFramework;
   readonly #id: string;
   readonly #onData: OwnedZnodeOptions['onData'];
@@ -66,10 +68,9 @@ export class OwnedZnode {
   readonly #handles = new Set<Ownership>();
   /** The watch on the znode itself. It outlives outages and grants. */
   #watch: 'none' | 'requested' | 'set' = 'none';
-  #base: Ownership | undefined;
   /** Present from when we have given the znode up, although it may still be there. */
   #deletion: Promise<void> | undefined;
-  #givenUpListeners: Set<() => void> | undefined;
+  #doubtListeners: Set<() => void> | undefined;
 
   constructor(
     client: CuratorFramework,
@@ -109,29 +110,11 @@ export class OwnedZnode {
     return this.#deletion !== undefined;
   }
 
-  /** Calls `listener` when {@link isGivenUp} is true, perhaps now. Returns a function that removes it. */
-  onGivenUp(listener: () => void): () => void {
+  /** Calls `listener` when {@link isGivenUp} is true, perhaps now, or its watch ends. Returns a function that removes it. */
+  onDoubt(listener: () => void): () => void {
     if (this.isGivenUp) listener();
-    else this.#givenUpListeners = (this.#givenUpListeners ?? new Set<() => void>()).add(listener);
-    return () => this.#givenUpListeners?.delete(listener);
-  }
-
-  /** Makes later grants depend on `base`: they use its token and end with it. Deleting the znode releases `base`. */
-  dependOn(base: Ownership): void {
-    this.#base = base;
-    const end = ({ reason }: AbortSignal) => {
-      if (this.#base === base) this.#end(reason instanceof OwnershipLostError ? reason.reason : 'LOST');
-    };
-    base.signal.addEventListener('abort', () => end(base.signal), { once: true });
-  }
-
-  /** See {@link dependOn}. */
-  get base(): Ownership | undefined {
-    return this.#base;
-  }
-
-  get hasBase(): boolean {
-    return this.#base?.isHeld() ?? false;
+    else this.#doubtListeners = (this.#doubtListeners ?? new Set<() => void>()).add(listener);
+    return () => this.#doubtListeners?.delete(listener);
   }
 
   /** Watches the znode itself, unless it is watched. False if it is gone. */
@@ -181,15 +164,19 @@ export class OwnedZnode {
    */
   delete(): Promise<void> {
     this.#deletion ??= this.#delete();
-    for (const listener of this.#givenUpListeners ?? []) listener();
+    this.#tellDoubt();
     return this.#deletion;
+  }
+
+  #tellDoubt(): void {
+    for (const listener of this.#doubtListeners ?? []) listener();
   }
 
   #newHandle(): Ownership {
     const handle = new Ownership({
       client: this.#client,
       path: this.path,
-      token: this.#base?.token ?? this.token,
+      token: this.base?.token ?? this.token,
       sessionId: this.sessionId,
       id: this.#id,
       release: () => this.#release(handle),
@@ -205,13 +192,13 @@ export class OwnedZnode {
   }
 
   /** Ends all handles. The znode stays until their holders release them. */
-  #end(reason: OwnershipLostReason): void {
+  end(reason: OwnershipLostReason): void {
     for (const handle of [...this.#handles]) handle.end(reason);
   }
 
   #endGrant(): void {
     if (this.#handles.size === 0) return;
-    this.#end('RELEASED');
+    this.end('RELEASED');
     this.#handles.clear();
   }
 
@@ -224,7 +211,7 @@ export class OwnedZnode {
     this.#endGrant();
     this.#cover?.stop(this.name);
     const deletion = this.#remove?.(this.path) ?? deleteNowOrLater(this.#client, this.path);
-    return this.#base === undefined ? deletion : Promise.all([deletion, this.#base.release()]).then(() => undefined);
+    return this.base === undefined ? deletion : Promise.all([deletion, this.base.release()]).then(() => undefined);
   }
 
   /** False if there is no such znode. */
@@ -238,6 +225,7 @@ export class OwnedZnode {
       return true;
     } catch (error) {
       if (this.#watch === 'requested') this.#watch = 'none';
+      this.#tellDoubt();
       if (hasCode(error, 'NO_NODE')) return false;
       throw error;
     }
@@ -247,7 +235,8 @@ export class OwnedZnode {
     // Connection events don't use up the watch; the handles learn of them from the client's state.
     if (event.type === EventType.None) return;
     this.#watch = 'none';
-    if (event.type === EventType.NodeDeleted) this.#end('NODE_DELETED');
+    this.#tellDoubt();
+    if (event.type === EventType.NodeDeleted) this.end('NODE_DELETED');
     else if (this.#isHeld()) this.#lookAgain();
   };
 
@@ -260,12 +249,21 @@ export class OwnedZnode {
   #lookAgain(): void {
     this.#readAndWatch(bookkeeping(this.#client)).then(
       (isThere) => {
-        if (!isThere) this.#end('NODE_DELETED');
+        if (!isThere) this.end('NODE_DELETED');
       },
       // Without a watch we would not see it deleted, so it isn't safely ours; the recipe may grant it again.
       () => {
-        if (!this.isWatched) this.#end('UNVERIFIED');
+        if (!this.isWatched) this.end('UNVERIFIED');
       },
     );
   }
+}
+
+/** Sets the znode's `base`, and makes its grants end with that. */
+export function dependOn(znode: OwnedZnode, base: Ownership): void {
+  znode.base = base;
+  const end = ({ reason }: AbortSignal) => {
+    if (znode.base === base) znode.end(reason instanceof OwnershipLostError ? reason.reason : 'LOST');
+  };
+  base.signal.addEventListener('abort', () => end(base.signal), { once: true });
 }

@@ -54,7 +54,7 @@ export async function refuseRivalsOfLine(
   if (hasPermit || !strangers.includes(PERMITS)) return;
   const { names } = lineUp(await childrenOf(client, joinPath(path, PERMITS), { signal }), 'lease-');
   const permits = names.filter((name) => !isMarked(name)).map((name) => `${PERMITS}/${name}`);
-  if (permits.length > 0) throw toRefusal(path, permits, kindOf['lease-'], OWN_PATH);
+  if (permits.length > 0) throw toRefusal(path, permits, 'a semaphore', OWN_PATH);
 }
 
 /**

@@ -14,12 +14,12 @@ const COUNTER_MAX = 2 ** 31 - 1;
 /** Whether a stopped counter gives out this number. A counter that wraps passes it too. */
 export const isLate = (sequence: number): boolean => sequence === COUNTER_MAX || sequence < -COUNTER_MAX / 2;
 
-/**
- * Whether a path's counter stands at its end. If a child has got a late number, the counter has stopped there.
- * `cversion` is twice the counter, minus the children.
- */
+/** Twice the number that a path's next child gets. `cversion` is that, minus the children. */
+export const twiceCounterOf = (stat: Stat): number => counterAfter(stat.cversion, stat.numChildren);
+
+/** Whether a path's counter stands at its end. If a child has got a late number, the counter has stopped there. */
 export const isAtEnd = (stat: Stat | undefined): boolean =>
-  stat !== undefined && counterAfter(stat.cversion, stat.numChildren) === counterAfter(COUNTER_MAX, COUNTER_MAX);
+  stat !== undefined && twiceCounterOf(stat) === counterAfter(COUNTER_MAX, COUNTER_MAX);
 
 /** @param refused what can't be done, such as `no item can be added` */
 export const counterStopped = (path: string, refused: string, cause?: unknown): RecipeStateError =>

@@ -13,7 +13,7 @@ export interface SizedOp {
 }
 
 /** What an operation takes besides path, data and ACL. The reply to a read can't be foreseen. */
-const ENVELOPE_BYTES = {
+const ENVELOPE_BYTES = /* @__PURE__ */ (() => ({
   // With the stat that a container gets.
   create: { request: 25, reply: REPLY_BYTES.create + REPLY_BYTES.stat },
   setData: { request: 21, reply: REPLY_BYTES.setData },
@@ -21,7 +21,7 @@ const ENVELOPE_BYTES = {
   check: { request: 17, reply: REPLY_BYTES.check },
   getData: { request: 14, reply: 0 },
   getChildren: { request: 14, reply: 0 },
-};
+}))();
 /** What compression adds to data that does not shrink. */
 const GZIP_BYTES = 32;
 /** The header of a frame, and the end of its operations. */

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { Line } from '../../../recipes/src/ownership/line.ts';
 import { namingOf } from '../../../recipes/src/ownership/naming.ts';
+import { OwnedZnode } from '../../../recipes/src/ownership/owned-znode.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { agedPathsOf, ORDERED_LINES } from '../../support/recipes/counter-end.fixture.ts';
 import { ageZnodes, COUNTER_MAX } from '../../support/simulator/old-age.ts';
@@ -29,10 +30,12 @@ it('where the counter stops, a contender whose reply came late does not wait for
   ageZnodes(run.server.database.tree, { versionEnd: COUNTER_MAX, stepsMax: 1, stops: true });
   const [older, younger] = ['lock--2147483648', 'lock-2147483647'] as const;
   const predecessors = await run.perform(async () => {
-    for (const name of [older, younger]) await client.create(`/old/${name}`);
+    const znodes: OwnedZnode[] = [];
+    for (const name of [older, younger])
+      znodes.push(new OwnedZnode(client, await client.create(`/old/${name}`, { storingStat: true }), { id: '' }));
     const naming = namingOf(client, '/old', { lineName: 'lock-', report: (error) => expect.unreachable(`${error}`) });
     const line = Line.enter(client, '/old', naming);
-    const places = [younger, older].map((name) => line.join(name, naming));
+    const places = znodes.toReversed().map((znode) => line.join(znode, naming, false));
     return await Promise.all(places.map((place) => place.predecessors(new AbortController().signal)));
   });
   expect(predecessors).toEqual([[older], []]);

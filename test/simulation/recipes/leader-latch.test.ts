@@ -93,10 +93,9 @@ describe('a leader that is frozen past its session timeout', () => {
     expect(lastHeard).toBeLessThanOrEqual(FROZEN_AT_MS + DELAY_MS);
     expect(lastHeard).toBeGreaterThan(FROZEN_AT_MS - SESSION_TIMEOUT_MS);
 
-    // The session expires at the first whole tick past its timeout; its end is written and synced; the watcher is told. It
-    // then lists the path once more, to look for rivals.
+    // The session expires at the first whole tick past its timeout; its end is written and synced; the watcher is told.
     const expired = (Math.floor((lastHeard + SESSION_TIMEOUT_MS) / TICK_MS) + 1) * TICK_MS;
-    const leads = expired + WRITE_MS + SYNC_MS + 3 * DELAY_MS;
+    const leads = expired + WRITE_MS + SYNC_MS + DELAY_MS;
 
     expect(first.leads).toHaveLength(1);
     expect(second.leads).toEqual([leads]);

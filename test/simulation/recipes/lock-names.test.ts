@@ -117,6 +117,31 @@ describe('the callers of one client', () => {
     expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => Number(a - b)));
   });
 
+  it('watch only their own znodes when they wait for longer', async () => {
+    const { locks, requestsOf, sleep } = await start();
+    const requests = await requestsOf(() => Promise.all(times(8, () => locks.request('a', () => sleep(50)))));
+    expect(requests).toBeLessThanOrEqual(3 * 8 + 1);
+  });
+
+  it.each([
+    ['the holder', [0]],
+    ['a waiter and the holder', [1, 0]],
+  ])('go on when somebody writes to the znode of %s, and deletes it', async (_, places) => {
+    const { run, locks, znodes } = await start();
+    const granted: number[] = [];
+    const stuck = (index) => new Promise(() => granted.push(index));
+    await run.perform(() => void times(3, (index) => locks.request('a', () => stuck(index))));
+    await run.runFor(200);
+    const line = znodes().toSorted((a, b) => a.slice(-10).localeCompare(b.slice(-10)));
+    for (const place of places) {
+      await run.performElsewhere(() => run.other.setData(`/locks/a/${line[place]}`, 'written'));
+      await run.runFor(100);
+      await run.performElsewhere(() => run.other.delete(`/locks/a/${line[place]}`));
+      await run.runFor(100);
+    }
+    expect(granted).toEqual([0, 1]);
+  });
+
   it('let no other client be overtaken', async () => {
     const { run, locks, theirs, znodes } = await start();
     const order: string[] = [];

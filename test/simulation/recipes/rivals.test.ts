@@ -1,5 +1,6 @@
 /** Every lock and election beside every other on one path: they take turns, or the later one is refused. */
 import { describe, expect, it } from 'vitest';
+import type { RequestMessage } from 'zookeeper-client-ts';
 import {
   attemptRevoke,
   InterProcessMultiLock,
@@ -13,6 +14,7 @@ import {
   lockManager,
 } from 'zookeeper-recipes-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
+import { messagesOf } from '../../support/recipes/queue.fixture.ts';
 
 const PATH = '/locks/a';
 const HEX = '3f2b8c1d9e7a4b6c8d0e1f2a3b4c5d6e';
@@ -55,8 +57,8 @@ const SEMAPHORES = {
 const semaphoreMutex = (client, work) => new InterProcessSemaphoreMutex(client, PATH).using(work);
 const ALL = { ...LINES, ...SEMAPHORES, 'semaphore mutex': semaphoreMutex };
 
-async function setUp() {
-  const run = await connected();
+async function setUp(options = {}) {
+  const run = await connected(options);
   const start = async (client, hold) => {
     const { promise, resolve } = Promise.withResolvers<void>();
     const seen = { hasHeld: false, error: undefined, end: resolve };
@@ -146,6 +148,62 @@ describe.each(Object.entries(ELECTIONS))('%s', (name, join) => {
     await run.performElsewhere(() => run.other.delete(rival));
     await run.runFor(1_500);
     expect(standby.hasHeld).toBe(true);
+  });
+
+  it('does not lead beside a permit that has come without an event, in the folder of a former semaphore', async () => {
+    const { run, start } = await setUp();
+    await run.performElsewhere(() => run.other.create(`${PATH}/leases`, { parents: true }));
+    const holder = await start(run.other, LINES.mutex);
+    const standby = await start(run.client, LINES[name]);
+    await run.performElsewhere(() => run.other.create(`${PATH}/leases/lease-`, SEQUENTIAL));
+    holder.end();
+    await run.runFor(5_000);
+    expect(standby).toMatchObject(refusal(/semaphore/));
+  });
+
+  it('does not lead beside a rival that has come just before its predecessor went', async () => {
+    const { run, start } = await setUp();
+    const holder = await run.performElsewhere(() => run.other.create(`${PATH}/lock-`, SEQUENTIAL));
+    const standby = await start(run.client, LINES[name]);
+    await run.performElsewhere(() =>
+      Promise.all([run.other.create(`${PATH}/${HEX}__lock__`, SEQUENTIAL), run.other.delete(holder)]),
+    );
+    await run.runFor(5_000);
+    expect(standby).toMatchObject(refusal(/kazoo/));
+  });
+
+  it('does not lead beside a rival that has come in an outage, in which its predecessor went', async () => {
+    const faults = [];
+    const { run, start } = await setUp({ faults });
+    const holder = await run.performElsewhere(() => run.other.create(`${PATH}/lock-`, SEQUENTIAL));
+    const standby = await start(run.client, LINES[name]);
+    faults.push({ direction: 'reply', kind: 'cut before', message: run.wire.messages.reply + 1 });
+    await run.performElsewhere(() =>
+      Promise.all([run.other.create(`${PATH}/${HEX}__lock__`, SEQUENTIAL), run.other.delete(holder)]),
+    );
+    await run.runFor(5_000);
+    expect(run.wire.struck).toEqual(faults);
+    expect(standby).toMatchObject(refusal(/kazoo/));
+  });
+
+  it.each([
+    ['as the second', 1, 0],
+    ['after others have left before it', 3, 0],
+    ['after others have joined behind it', 1, 2],
+  ])('leads without a request when its predecessor goes, %s', async (_, before, behind) => {
+    const { run, start } = await setUp();
+    const ahead = [];
+    for (let count = 0; count < before; count++) ahead.push(await start(run.other, LINES.mutex));
+    const standby = await start(run.client, LINES[name]);
+    for (let count = 0; count < behind; count++) await start(run.other, LINES.mutex);
+    const requests = messagesOf<RequestMessage>('tracing:zookeeper:request:asyncEnd');
+    for (const holder of ahead) {
+      requests.length = 0;
+      holder.end();
+      await run.runFor(100);
+    }
+    expect(standby.hasHeld).toBe(true);
+    expect(requests.filter(({ sessionId }) => sessionId === run.client.sessionId)).toEqual([]);
   });
 
   it.each([undefined, 'n_'])('keeps its id when somebody revokes it, with the plain name %s', async (plainName) => {
