@@ -14,7 +14,7 @@ export interface PendingWatch {
 }
 
 export class WatcherRecord {
-  /** Watcher → its pending watches, by {@link keyOf}. One watcher may have thousands. */
+  /** Watcher → its pending watches, by {@link watchKeyOf}. One watcher may have thousands. */
   readonly #pending = new Map<Watcher, Map<string, PendingWatch>>();
   readonly #recorded = new WeakMap<Watcher, Watcher>();
 
@@ -35,7 +35,7 @@ export class WatcherRecord {
 
   /** To be called when the server has the watch, before its event can come. */
   add(watch: PendingWatch): void {
-    getOrCreate(this.#pending, watch.watcher, () => new Map()).set(keyOf(watch.type, watch.path), watch);
+    getOrCreate(this.#pending, watch.watcher, () => new Map()).set(watchKeyOf(watch.type, watch.path), watch);
   }
 
   /** Returns all recorded watches and clears the record. */
@@ -49,12 +49,12 @@ export class WatcherRecord {
     const pending = this.#pending.get(watcher);
     if (pending === undefined) return;
     if (endsSession(event)) pending.clear();
-    else for (const type of typesUsedUpBy(event)) pending.delete(keyOf(type, event.path));
+    else for (const type of typesUsedUpBy(event)) pending.delete(watchKeyOf(type, event.path));
     if (pending.size === 0) this.#pending.delete(watcher);
   }
 }
 
-const keyOf = (type: PendingWatch['type'], path: WatchedEvent['path']): string => `${type} ${path}`;
+const watchKeyOf = (type: PendingWatch['type'], path: WatchedEvent['path']): string => `${type} ${path}`;
 
 const endsSession = ({ type, state }: WatchedEvent): boolean =>
   type === EventType.None &&

@@ -236,12 +236,12 @@ export class WatchRegistry {
 
   /** Every watcher once, for an event of the connection or the session. None is used up. */
   all(): Watcher[] {
-    return allOf(Object.values(this.#watches));
+    return watchersIn(Object.values(this.#watches));
   }
 
   /** The persistent watchers among {@link all}. */
   persistent(): Watcher[] {
-    return allOf([this.#watches.persistent, this.#watches.persistentRecursive]);
+    return watchersIn([this.#watches.persistent, this.#watches.persistentRecursive]);
   }
 
   /** Removes all persistent watches, for a server without support for them. Returns their watchers by path. */
@@ -316,7 +316,7 @@ const toRequest = (batch: Batch, relativeZxid: Zxid): SetWatches2Request => ({
 
 const isOneShot = (kind: WatchKind): kind is OneShotKind => kind !== 'persistent' && kind !== 'persistentRecursive';
 
-function allOf(kinds: readonly Watches[]): Watcher[] {
+function watchersIn(kinds: readonly Watches[]): Watcher[] {
   const all = new Set<Watcher>();
   for (const watches of kinds) for (const watchers of watches.values()) addAll(watchers, all);
   return [...all];

@@ -14,10 +14,10 @@ import type { Creator, NewEphemerals } from '../session/request/session-request.
 export const CREATOR: unique symbol = Symbol.for('curator-ts.creator');
 
 /** `toWireCreate` has checked the mode. */
-const modeOf = ({ flags }: { readonly flags: number }) => flags as CreateMode;
+const toMode = ({ flags }: { readonly flags: number }) => flags as CreateMode;
 
 const createsEphemeral = (write: MultiOperation): write is MultiOperation & { request: { flags: number } } =>
-  (write.type === OpCode.create || write.type === OpCode.create2) && isEphemeral(modeOf(write.request));
+  (write.type === OpCode.create || write.type === OpCode.create2) && isEphemeral(toMode(write.request));
 
 /** @param options those of each write. Undefined if none creates an ephemeral znode. */
 export function toNewEphemerals(
@@ -27,7 +27,7 @@ export function toNewEphemerals(
   if (!writes.some(createsEphemeral)) return undefined;
   const znodes = writes
     .filter(createsEphemeral)
-    .map(({ request }) => ({ path: request.path, isSequential: isSequential(modeOf(request)) }));
+    .map(({ request }) => ({ path: request.path, isSequential: isSequential(toMode(request)) }));
   const bytes = znodes.reduce((sum, znode) => sum + bytesOfEphemeral(znode.path, znode.isSequential), 0);
   const isOfShards = options.some((each: { [CREATOR]?: Creator }) => each[CREATOR] === 'shards');
   return { znodes, bytes, creator: isOfShards ? 'shards' : 'program' };
