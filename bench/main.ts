@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|failover|starts|client|recipes|mutex|locks|embedded|proof|rates|growth|waiters|workers|jobs|leaks|simulate|chart …]`.
+ * `npm run bench [-- start-up|throughput|three-servers|tls|sessions|watchers|million|goals|ensemble|failover|starts|client|recipes|mutex|locks|embedded|proof|rates|growth|interfaces|waiters|workers|jobs|leaks|simulate|chart …]`.
  * Compares the server with Apache ZooKeeper, if Debian's `libzookeeper-java` is installed. It also compares ensembles
  * (`ensembles.ts`), clients (`client.ts`) and recipes (`recipes.ts`). Quote the ratios, because machines differ and may
  * be shared.
@@ -62,6 +62,8 @@ const measurements: Record<string, () => Promise<void>> = {
   day: () => day(given.slice(asked.length)),
   chart,
   growth,
+  // Its cases load the joined package, which the other benchmarks don't want in their process.
+  interfaces: async () => (await import('./interfaces.ts')).interfaces(),
   waiters,
   workers,
   simulate: simulations,
