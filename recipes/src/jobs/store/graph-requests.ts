@@ -1,6 +1,6 @@
 /** How the work on a graph reaches the servers. Work for many jobs at once shares its requests. */
-import { type CuratorFramework, hasCode, type TransactionOp } from 'zookeeper-client-ts';
-import { type RefusedTransaction, tryTransaction } from 'zookeeper-client-ts/internal';
+import { type CuratorFramework, hasCode, NodeExistsError, type TransactionOp } from 'zookeeper-client-ts';
+import { getOrCreate, type RefusedTransaction, tryTransaction } from 'zookeeper-client-ts/internal';
 import { Reader } from '../../requests/reader.ts';
 
 export interface GraphRequests {
@@ -24,6 +24,14 @@ interface Batcher {
 /** About what an operation takes beside its data. */
 const OP_BYTES = 100;
 
+/** The znodes that a transaction creates. */
+const madeBy = new WeakMap<object, Set<string>>();
+
+function toDuplicate(op: TransactionOp): RefusedTransaction {
+  const error = new NodeExistsError(`the same transaction creates ${op.path}`, { path: op.path });
+  return { kind: 'refused', op, code: error.code, error, wasResent: false };
+}
+
 export function sharedRequests(
   client: CuratorFramework,
   commits: Batcher,
@@ -34,8 +42,15 @@ export function sharedRequests(
     return commits.commit({
       bytes: ops.reduce((sum, op) => sum + OP_BYTES + (('data' in op && op.data?.length) || 0), 0),
       apply(draft) {
-        if (refused === undefined) for (const op of ops) draft.ops.push(op);
-        return refused;
+        if (refused !== undefined) return refused;
+        // The server would refuse one such change at a time, and all others would be sent again each time.
+        const made = getOrCreate(madeBy, draft, () => new Set<string>());
+        const creates = ops.filter(({ kind }) => kind === 'create');
+        const op = creates.find(({ path }) => made.has(path));
+        if (op !== undefined) return toDuplicate(op);
+        for (const { path } of creates) made.add(path);
+        for (const op of ops) draft.ops.push(op);
+        return undefined;
       },
       onRefused(refusal) {
         refused = asConflict(refusal);
