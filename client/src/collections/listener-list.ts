@@ -47,10 +47,10 @@ export class ListenerList<Listener = () => void> {
     return added;
   }
 
-  /** `matches` must not change the list. */
-  some(matches: (listener: Listener) => boolean): boolean {
-    for (let entry = this.#sentinel.next; entry.listener !== undefined; entry = entry.next)
-      if (matches(entry.listener)) return true;
+  /** `matches` must not change the list. @param after it asks all others, from the one after this entry on */
+  some(matches: (listener: Listener) => boolean, after = this.#sentinel): boolean {
+    for (let entry = after.next; entry !== after; entry = entry.next)
+      if (entry.listener !== undefined && matches(entry.listener)) return true;
     return false;
   }
 

@@ -38,7 +38,7 @@ export class ExponentialBackoffRetry implements RetryPolicy {
 
   nextDelayMs({ retryCount, random }: RetryContext): number | undefined {
     if (retryCount >= this.#maxRetries) return undefined;
-    const steps = retry.createTimeout(retryCount, { factor: 2, minTimeout: 2, maxTimeout: Number.POSITIVE_INFINITY });
+    const steps = retry.createTimeout(retryCount, { factor: 2, minTimeout: 2, maxTimeout: Infinity });
     const drawn = Math.floor(random() * steps);
     return Math.min(this.#maxSleepMs, this.#baseSleepMs * Math.max(1, drawn));
   }
@@ -58,7 +58,7 @@ export function checkPause(argument: string, ms: number, { isZeroAllowed = true 
 const PAUSE_MS_MAX = 0x7fff_ffff;
 
 export function checkCount(argument: string, count: number): number {
-  if (typeof count === 'number' && (Number.isInteger(count) || count === Number.POSITIVE_INFINITY) && count >= 0) {
+  if (typeof count === 'number' && (Number.isInteger(count) || count === Infinity) && count >= 0) {
     return count;
   }
   throw new InvalidArgumentError(argument, `${String(count)} is not a whole number from 0 on`);

@@ -50,8 +50,8 @@ export class Drain {
   #phase: 'waiting' | 'draining' | 'lastCall' | 'givenUp' = 'waiting';
   /** Until then, the program closes other resources, which count as running work. */
   #isAwaited = false;
-  #signalAt = Number.POSITIVE_INFINITY;
-  #endAt = Number.POSITIVE_INFINITY;
+  #signalAt = Infinity;
+  #endAt = Infinity;
   #followsFakeTimers = false;
   #notice: Timer | undefined;
 

@@ -142,7 +142,9 @@ export class RunningWork {
     this.#onChange();
     return () => {
       if (work.isInLoop) this.loops.delete(work);
-      if (entry.remove()) this.#onChange();
+      // A review looks at all work, so one after each end would take quadratic time.
+      const isCovered = this.isLate && !work.isInLoop && this.#runs.some((other) => covers(other, run), entry);
+      if (entry.remove() && !isCovered) this.#onChange();
     };
   }
 
@@ -151,5 +153,12 @@ export class RunningWork {
     return writes;
   }
 }
+
+/** Whether a drain waits for `other` in the same way as for `run`, and as long. The end of `run` then changes nothing for it. */
+const covers = (other: CallbackRun, run: CallbackRun): boolean =>
+  other.work.kind === run.work.kind &&
+  other.isCalling === run.isCalling &&
+  other.isLate === run.isLate &&
+  (other.interruptedAt ?? Infinity) >= (run.interruptedAt ?? Infinity);
 
 export const isJob = ({ work }: CallbackRun): boolean => work.kind === 'job';

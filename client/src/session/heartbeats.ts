@@ -52,7 +52,7 @@ export class Heartbeats {
   }
 
   get dueAt(): number {
-    if (this.#isUnderWay) return Number.POSITIVE_INFINITY;
+    if (this.#isUnderWay) return Infinity;
     const { lease, proof } = this.#it;
     const renewalDueAt = Math.max(proof.renewedAt + AGE_SHARE_MAX * lease.timeoutMs, proof.advancesAt);
     return Math.max(Math.min(renewalDueAt, this.#commitDueAt), this.#notBefore);
@@ -61,7 +61,7 @@ export class Heartbeats {
   /** A session without znodes needs no commit: the create of the first one is that. */
   get #commitDueAt(): number {
     const { lease, proof, holdings } = this.#it;
-    return holdings.isEmpty ? Number.POSITIVE_INFINITY : proof.committedAt + AGE_SHARE_MAX * lease.timeoutMs;
+    return holdings.isEmpty ? Infinity : proof.committedAt + AGE_SHARE_MAX * lease.timeoutMs;
   }
 
   /** Asks what the heartbeats need to know, when they are half due. So a short script asks nothing. */

@@ -260,7 +260,7 @@ export class LivenessMonitor {
 
   #proofEnd(): number {
     const { lease, holdings } = this.#it;
-    return this.#needsProof() && this.#isReady && !holdings.isEmpty ? lease.proofEnd : Number.POSITIVE_INFINITY;
+    return this.#needsProof() && this.#isReady && !holdings.isEmpty ? lease.proofEnd : Infinity;
   }
 
   #mayBeReady(): boolean {
@@ -293,18 +293,18 @@ export class LivenessMonitor {
   }
 
   #beatAt(): number {
-    return this.#isProving() ? this.#it.lease.toMonotonic(this.#heartbeats.dueAt) : Number.POSITIVE_INFINITY;
+    return this.#isProving() ? this.#it.lease.toMonotonic(this.#heartbeats.dueAt) : Infinity;
   }
 
   /** A read-only server remains useful for reads even after the lease ends. */
   #leaseEnd(): number {
-    return this.#it.readOnly ? Number.POSITIVE_INFINITY : this.#it.lease.end;
+    return this.#it.readOnly ? Infinity : this.#it.lease.end;
   }
 
   /** With a grace, only an answered request replaces a ping: writes may wait for a slow disk, and pings don't. */
   #pingAt(): number {
     const { lease, patience } = this.#it;
-    if (this.#heartbeats.isUnderWay) return Number.POSITIVE_INFINITY;
+    if (this.#heartbeats.isUnderWay) return Infinity;
     const marks = this.#needsHeartbeats();
     if (!marks && !this.#hasGrace()) return this.#lastSent + pingAfterMs(lease.timeoutMs);
     const pauseMs = Math.min(patience.pingAfterMs(lease.timeoutMs), (marks ? MARKING_PING_SHARE : 1) * lease.timeoutMs);
@@ -315,7 +315,7 @@ export class LivenessMonitor {
   #probeAt(): number {
     const { lease, patience } = this.#it;
     const mayMove = this.#hasGrace() || (lease.outlastsConnections && this.#needsHeartbeats());
-    if (this.#probe !== undefined || !mayMove) return Number.POSITIVE_INFINITY;
+    if (this.#probe !== undefined || !mayMove) return Infinity;
     // Only the answer to its first request extends the grace, so a new connection has little time.
     const waitMs =
       this.#lastAnswered === undefined

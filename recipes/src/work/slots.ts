@@ -72,6 +72,17 @@ export class Slots<Item> {
     return [...this.#all.keys()];
   }
 
+  /** Returns a test of whether no slot matches. It looks at all slots only when those that matched last time no longer do. */
+  toNoneTest(matches: (state: SlotState<Item>) => boolean): () => boolean {
+    let found: Slot<Item>[] = [];
+    const isMatch = ({ state }: Slot<Item>) => state.kind !== 'ended' && matches(state);
+    return () => {
+      found.length = found.findLastIndex(isMatch) + 1;
+      if (found.length === 0) found = this.all().filter(isMatch);
+      return found.length === 0;
+    };
+  }
+
   /** This slot and those that are handed out after it. None if it has nothing to hand out. */
   bufferedFrom(slot: Slot<Item> | undefined): Slot<Item>[] {
     const index = slot === undefined ? -1 : this.#buffer.indexOf(slot);
