@@ -89,7 +89,7 @@ const onBacklog =
     await fill(queue, stage.n, options?.());
     return () => run(queue, stage.n);
   };
-/** A loop that awaits each job is serial, so with more concurrency it doesn't. */
+/** The loop does not wait for a completion, just as the others don't. */
 const working = (concurrency: number): Record<string, Case> => ({
   callback: onBacklog((queue, n) => worked(queue, n, () => queue.work(nothing, { concurrency }))),
   loop: onBacklog((queue, n) =>
@@ -217,12 +217,12 @@ const close = ({ client }: Stage, end: Done) => Promise.all([client.close(), sle
 const feature = (name: string, n: number, cases: Record<string, Case>) => ({ feature: name, n, cases });
 
 export const FEATURES = [
-  feature('mutex, one at a time', 100, {
+  feature('mutex, one at a time', 40, {
     acquire: serial((stage) => async () => (await mutexAt(stage, stage.path).acquire()).release()),
     using: serial((stage) => () => mutexAt(stage, stage.path).using(nothing)),
     ...managed('serial'),
   }),
-  feature('mutex, n names at once', 300, {
+  feature('mutex, n names at once', 200, {
     acquire: burst(async (stage, path) => (await mutexAt(stage, path).acquire()).release()),
     using: burst((stage, path) => mutexAt(stage, path).using(nothing)),
     ...managed('burst'),
@@ -244,7 +244,7 @@ export const FEATURES = [
       return () => all(stage, () => queue.put(data));
     },
   }),
-  feature('messages, one at a time', 100, consuming(1)),
+  feature('messages, one at a time', 40, consuming(1)),
   feature('messages, 50 at a time', 500, consuming(50)),
   feature('a tree loads', 1000, {
     tree$: onTree(({ client, path, n }) => stream(rx.watch(client, path).tree$, n + 2)),
@@ -252,7 +252,7 @@ export const FEATURES = [
     cache: onTree(({ client, path }) => new sdk.CuratorCache(client, path).start()),
     entries$: onTree(({ client, path }) => firstValueFrom(rx.watch(client, path).entries$)),
   }),
-  feature('a write is seen', 100, {
+  feature('a write is seen', 40, {
     data$: seeing(({ client, path }, seen) => rx.watch(client, path).data$.subscribe(seen), ''),
     loop: seeing(({ client, path }, seen) => void loop(client.watch(path), -1, seen), ''),
     cache: seeing(
@@ -313,14 +313,14 @@ export const FEATURES = [
     runAt: adding((queue, { n }) => fill(queue, n, { runAt: inAnHour() })),
     expiresAt: adding((queue, { n }) => fill(queue, n, { expiresAt: inAnHour() })),
   }),
-  feature('jobs, one at a time', 100, working(1)),
-  feature('jobs, 50 at a time', 500, {
+  feature('jobs, one at a time', 40, working(1)),
+  feature('jobs, 50 at a time', 200, {
     ...working(50),
     batches: onBacklog((queue, n) => worked(queue, n, () => queue.workInBatches(nothing, { size: 50 }))),
     runAt: onBacklog(worked, () => ({ runAt: new Date(Date.now() + 50) })),
     expiresAt: onBacklog(worked, () => ({ expiresAt: inAnHour() })),
   }),
-  feature('jobs with after', 200, {
+  feature('jobs with after', 100, {
     'n inputs of one job': graph(async (queue, after) => [await queue.add(data, { after })]),
     'n pairs, by addBulk': graph((queue, inputs) => queue.addBulk(inputs.map((job) => ({ data, after: [job] })))),
     'n pairs, by add': graph((queue, inputs) => Promise.all(inputs.map((job) => queue.add(data, { after: [job] })))),

@@ -11,8 +11,8 @@ import { MeasuredServer } from './servers.ts';
 
 const SELECTED = new RegExp(process.env.RECIPES ?? '');
 const REQUESTS = 'tracing:zookeeper:request:start';
-/** The small input runs so often, and its cheapest run counts. That also warms the code up. */
-const SMALL_RUNS = 3;
+/** The small input runs so often, and its cheaper run counts. That also warms the code up. */
+const SMALL_RUNS = 2;
 const GROWTH_MAX = 1.5;
 
 /** In µs. The process has the threads of the compiler, the garbage collector and a folder's host too. */
