@@ -39,7 +39,7 @@ interface HeartbeatsOptions {
 /** For one connection. Times are those of the lease's clock. */
 export class Heartbeats {
   readonly #it: HeartbeatsOptions;
-  #notBefore = Number.NEGATIVE_INFINITY;
+  #notBefore = -Infinity;
   #isUnderWay = false;
 
   constructor(options: HeartbeatsOptions) {

@@ -24,7 +24,7 @@ export class LeaseProof {
   reportedAt: number;
   /** When the latest mark was sent that the leader has read. */
   renewedAt: number;
-  committedAt = Number.NEGATIVE_INFINITY;
+  committedAt = -Infinity;
   readonly #lease: Lease;
   /** Those that are not known to be reported, oldest first. */
   readonly #marks: { readonly sentAt: number; readonly reportableAt: number }[] = [];
@@ -38,8 +38,8 @@ export class LeaseProof {
 
   /** From when on a request to the leader brings the proof forward. */
   get advancesAt(): number {
-    if (this.reportedAt > this.renewedAt) return Number.NEGATIVE_INFINITY;
-    return this.#marks[0]?.reportableAt ?? Number.POSITIVE_INFINITY;
+    if (this.reportedAt > this.renewedAt) return -Infinity;
+    return this.#marks[0]?.reportableAt ?? Infinity;
   }
 
   /** The server has answered a ping or a request of that time. */

@@ -30,7 +30,7 @@ interface LeaseOptions {
   readonly features: { readonly product: Product | undefined } | undefined;
 }
 
-const NEVER = Number.NEGATIVE_INFINITY;
+const NEVER = -Infinity;
 
 export class Lease {
   /** Whether ownerships may outlast a connection. The session then leaves a silent server early, and reconnects in a hurry. */
@@ -78,7 +78,7 @@ export class Lease {
 
   /** When ownerships end whatever the connection does. Infinity unless the lease needs a proof. */
   get proofEnd(): number {
-    if (!this.needsProof) return Number.POSITIVE_INFINITY;
+    if (!this.needsProof) return Infinity;
     // The new server has yet to repeat the promise, under which this policy uses the whole lease.
     const usesLease = this.#wasPromised && this.#options.terms?.policy === 'session';
     return this.graceEnd + (usesLease ? this.timeoutMs - readTimeoutMs(this.timeoutMs) : 0);

@@ -86,7 +86,7 @@ export class LivenessMonitor {
   /** When a reply, or a part of one, arrived last. */
   #lastAnswered: number | undefined;
   #lastSent: number;
-  #lastPinged = Number.NEGATIVE_INFINITY;
+  #lastPinged = -Infinity;
   /** Until then silence is no reason to leave: the process has stalled, and has sent a ping. */
   #excusedUntil: number;
   /** Present while the server is read-only, or has been silent for longer than the session's patience. */

@@ -32,7 +32,7 @@ export const HAS_QUORUM: Question = {
  * it is. Only a server that could take the client answers, with a refusal. The others hang up, or are silent too.
  */
 export function takesClients(lastZxidSeen: Zxid, answerMsMax: number): Question {
-  const writer = new RequestWriter(Number.POSITIVE_INFINITY);
+  const writer = new RequestWriter(Infinity);
   const session = { sessionId: toSessionId(1n), password: Buffer.alloc(PASSWORD_BYTES), timeoutMs: 0 };
   writer.writeConnect({ ...session, protocolVersion: 0, lastZxidSeen, readOnly: false });
   return { bytes: writer.take(), isYes: () => true, answerMsMax, intervalMsMax: answerMsMax / 4 };

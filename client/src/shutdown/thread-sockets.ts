@@ -29,7 +29,7 @@ type Report = { readonly peer: PeerCertificate | undefined } | { readonly bytes:
 
 export class ThreadSockets {
   /** When the thread began to dial, or a connection last opened or received bytes. On the loop's clock. */
-  heardAt = Number.NEGATIVE_INFINITY;
+  heardAt = -Infinity;
   readonly #loop: BlockingLoop;
   #worker: Worker | undefined;
 

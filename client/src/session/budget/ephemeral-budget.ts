@@ -32,7 +32,7 @@ export class EphemeralBudget {
   #sentBytes = 0;
   /** The lowest count since the last recount began. */
   #leastBytes = 0;
-  #recountAt = Number.NEGATIVE_INFINITY;
+  #recountAt = -Infinity;
   #pauseMs = RECOUNT_PAUSE_MS.min;
 
   constructor(options: BudgetOptions) {
@@ -77,7 +77,7 @@ export class EphemeralBudget {
 
   /** The last recount may not have ended, or is out of date. */
   forgetRecount(): void {
-    this.#recountAt = Number.NEGATIVE_INFINITY;
+    this.#recountAt = -Infinity;
     this.#pauseMs = RECOUNT_PAUSE_MS.min;
   }
 
@@ -86,7 +86,7 @@ export class EphemeralBudget {
     const { ephemerals, clock } = this.#options;
     if (ephemerals.bytes - this.#leastBytes > bytesMax / 8) this.forgetRecount();
     // The pause begins when the recount has ended.
-    if (this.#recountAt === Number.POSITIVE_INFINITY) {
+    if (this.#recountAt === Infinity) {
       this.#recountAt = clock.now() + this.#pauseMs;
       this.#pauseMs = Math.min(2 * this.#pauseMs, RECOUNT_PAUSE_MS.max);
     }
@@ -96,7 +96,7 @@ export class EphemeralBudget {
   #recount(): 'later' {
     const { ephemerals } = this.#options;
     this.#leastBytes = ephemerals.bytes;
-    this.#recountAt = Number.POSITIVE_INFINITY;
+    this.#recountAt = Infinity;
     ephemerals.recount();
     return 'later';
   }
