@@ -10,6 +10,7 @@ import { getOrCreate, internalsOf } from 'zookeeper-client-ts/internal';
 import { deleteNowOrLater } from '../ownership/delete-now-or-later.ts';
 import { idleOf } from '../waiting/idle.ts';
 import { LocalSemaphore } from '../waiting/local-semaphore.ts';
+import type { HeldSession } from './held-session.ts';
 
 const MARKS_MAX = 1_000;
 
@@ -19,6 +20,8 @@ export interface Mark {
   /** What each transaction writes to it. */
   readonly data: Uint8Array | string;
   version: number;
+  /** That of its last transaction, for the next one. */
+  session?: HeldSession | undefined;
 }
 
 /** One object that sends transactions to a queue. */
@@ -36,6 +39,7 @@ export const spareMarksOf = (client: CuratorFramework): SpareMarks =>
 /** Deletes the mark. Waits for that only while connected. Never rejects. */
 export async function deleteMark({ client, report }: MarkUser, mark: Mark): Promise<void> {
   idleOf(client).delete(mark);
+  mark.session?.leave();
   if (mark.sessionId === client.sessionId) await deleteNowOrLater(client, mark.path).catch(report);
 }
 

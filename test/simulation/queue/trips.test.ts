@@ -1,5 +1,5 @@
-/** An item waits for no list and no read that could have gone with its lock. */
-import { expect, it } from 'vitest';
+/** What a put and a delivery can do without: lists, serial reads, and a new bound client. */
+import { expect, it, vi } from 'vitest';
 import type { RequestMessage } from 'zookeeper-client-ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { messagesOf, moreClients, newQueue, numbers } from '../../support/recipes/queue.fixture.ts';
@@ -48,4 +48,18 @@ it('a client that has competitors still locks and reads an item in one trip', as
     return times[599] - times[200];
   }
   expect((await drainMs(4)) / (await drainMs(1))).toBeLessThan(1.15);
+});
+
+it('the puts of a session bind one client, which is given up with their mark', async () => {
+  const run = await connected();
+  const { queue } = newQueue(run.client);
+  const withSession = vi.spyOn(run.client, 'withSession');
+  const ends = () => withSession.mock.settledResults.map(({ type }) => type);
+  for (const value of numbers(5)) await run.perform(() => queue.put(value));
+  expect(ends()).toEqual(['incomplete']);
+  await run.runFor(70_000);
+  expect(ends()).toEqual(['fulfilled']);
+  await run.perform(() => queue.put('later'));
+  await run.perform(() => queue.close());
+  expect(ends()).toEqual(['fulfilled', 'fulfilled']);
 });
