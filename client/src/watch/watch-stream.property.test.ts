@@ -38,6 +38,27 @@ const events: fc.Arbitrary<Event[]> = fc.array(
   { maxLength: 40, size: 'max' },
 );
 
+/** Without persistent watches, `entries$` must stop reading although a child stays unreadable. */
+const BESIDE_UNREADABLE: Event[] = [
+  { kind: 'settle' },
+  { kind: 'make', path: '/a/d' },
+  { kind: 'settle' },
+  { kind: 'hide' },
+  { kind: 'settle' },
+  { kind: 'make', path: '/a' },
+  { kind: 'drop' },
+  { kind: 'settle' },
+  { kind: 'make', path: '/a/d' },
+  { kind: 'settle' },
+  { kind: 'make', path: '/a/b' },
+  { kind: 'advance', ms: 1206 },
+  { kind: 'advance', ms: 1332 },
+  { kind: 'advance', ms: 1681 },
+  { kind: 'write', path: '/a/b' },
+  { kind: 'settle' },
+  { kind: 'write', path: '/a/d' },
+];
+
 /** What a subscriber makes of the changes; fails where one does not follow from those before. */
 class Follower {
   /** What the server's data of /a has been, undefined for none: written by the test. */
@@ -226,7 +247,7 @@ test.each([true, false])(
         await client.close();
         expect(server.clock.timers).toBe(0);
       }),
-      { numRuns: 60 },
+      { numRuns: 60, examples: [[BESIDE_UNREADABLE]] },
     );
   },
   60_000,

@@ -306,7 +306,8 @@ export class PermitTaker {
       await Promise.all(making);
       // If a create was retried or needed parents, the first answer is older than the permits.
       let areCounted = this.#note(await counting) || this.#note(await count());
-      if (isHigh && (!areCounted || this.#room < spare)) areCounted = this.#note(await list());
+      // A stat does not show whether our permits still exist, so there must be room even if it has not counted them.
+      if (isHigh && (!areCounted || this.#room < spare + quantity)) areCounted = this.#note(await list());
       if (areCounted) return this.#room >= 0;
       await this.#giveBack();
     }

@@ -156,7 +156,7 @@ export class Line {
    * Adds a waiter. It first waits behind this client's previous waiter, although other clients may be between them.
    * @param handsOver makes it a {@link neighbour}
    */
-  join(znode: OwnedZnode, naming: Naming, handsOver: boolean): Place {
+  join(znode: OwnedZnode, naming: Naming, handsOver: boolean, mayWait: boolean): Place {
     const [{ name }, { lineName }] = [znode, naming];
     const waiter: Waiter = {
       name,
@@ -177,8 +177,9 @@ export class Line {
       const isPassed = lineName === '__READ__' && last.lineName === '__READ__';
       waiter.follows = isPassed ? (last.follows ?? last.watched[0]) : last.name;
     }
-    // Any other would have to ask for each of the listed contenders that have left since.
-    if (isBehind || lineName === '__READ__') this.#list?.add(znode);
+    // An old list shows contenders that have left. A first waiter would have to ask for each, and they would refuse an attempt.
+    const [list, isReader] = [this.#list, lineName === '__READ__'];
+    if (mayWait ? isBehind || isReader : isReader && list?.lastExclusive === -1) list?.add(znode);
     this.#waiting.push(waiter);
     this.#ours.set(name, waiter);
     return {
@@ -379,7 +380,7 @@ class KnownList {
   /** Twice the number of the first child that it knows nothing of. */
   #twiceNext: number | undefined;
   /** The index of the last contender that is not a reader, or -1. */
-  #lastExclusive = -1;
+  lastExclusive = -1;
   readonly #places = new Map<string, number>();
   /** For each contender, the index of the nearest earlier one that is not a reader, or -1. */
   readonly #beforeReader: number[] = [];
@@ -397,9 +398,9 @@ class KnownList {
 
   #push(name: string): void {
     const place = this.names.push(name) - 1;
-    this.#beforeReader.push(this.#lastExclusive);
+    this.#beforeReader.push(this.lastExclusive);
     this.#places.set(name, place);
-    if (lineNameOf(name) !== '__READ__') this.#lastExclusive = place;
+    if (lineNameOf(name) !== '__READ__') this.lastExclusive = place;
   }
 
   /** Only a new list shows that a rival has left. A stopped counter counts nothing. */

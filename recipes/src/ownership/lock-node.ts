@@ -121,7 +121,8 @@ export class LockNode {
     this.#call?.noteJoined(znode, isBehind);
     if (!isBehind || (!mayWait && this.#awaitsOvertaker(znode))) return false;
     // A free lock that nobody else here asks for needs no place.
-    if (!this.#isFirst || !this.line.isForOne) this.#place ??= this.line.join(znode, this.naming, this.#handsOver);
+    if (!this.#isFirst || !this.line.isForOne)
+      this.#place ??= this.line.join(znode, this.naming, this.#handsOver, mayWait);
     return true;
   }
 

@@ -13,7 +13,7 @@ import {
   type WatchedEvent,
   type Watcher,
 } from 'zookeeper-client-ts';
-import { internalsOf, isOutage } from 'zookeeper-client-ts/internal';
+import { internalsOf, isOutage, isSessionOver } from 'zookeeper-client-ts/internal';
 import { listExisting } from '../requests/listing.ts';
 
 export class OneShotWatches {
@@ -79,7 +79,7 @@ export class OneShotWatches {
 export function removeWatch(client: CuratorFramework, path: string, watcher: Watcher): void {
   if (client.lifecycle !== 'STARTED') return;
   client.removeWatches(path, { watcher, quietly: true }).catch((error: unknown) => {
-    // The server drops a watch with its connection.
-    if (!isOutage(error)) internalsOf(client).reportError(error);
+    // The server drops a watch with its connection or its session.
+    if (!isOutage(error) && !isSessionOver(error)) internalsOf(client).reportError(error);
   });
 }

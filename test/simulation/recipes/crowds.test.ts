@@ -74,6 +74,14 @@ describe.each(
     expect(reader.holds).toBe(true);
   });
 
+  it('a writer that has given up refuses no reader that may not wait', async () => {
+    const { run } = await setUp();
+    const { readLock, writeLock } = new InterProcessReadWriteLock(run.client, PATH);
+    expect(await run.perform(() => writeLock.tryAcquire())).toBeUndefined();
+    await run.runFor(100);
+    for (let count = 0; count < 3; count++) expect(await run.perform(() => readLock.tryAcquire())).toBeDefined();
+  });
+
   it('the next one is refused beside a rival that has come between', async () => {
     const { join, create } = await setUp();
     await create(KAZOO);
@@ -120,4 +128,28 @@ it.each(['acquire', 'tryAcquire'])('a semaphore with a high limit grants just th
     await run.runFor(100);
   }
   expect(leases).toHaveLength(MANY);
+});
+
+it('a waiter of a full semaphore with a high limit keeps its place when its permit is deleted', async () => {
+  const run = await connected();
+  const acquire = (client) => new InterProcessSemaphoreV2(client, PATH, MANY).acquire();
+  const leases = await run.perform(() => Promise.all(Array.from({ length: MANY }, () => acquire(run.other))));
+  const order: string[] = [];
+  for (const [name, client] of Object.entries({ first: run.client, second: run.other })) {
+    await run.perform(
+      () =>
+        void acquire(client).then(
+          () => order.push(name),
+          () => undefined,
+        ),
+    );
+    await run.runFor(200);
+  }
+  const waiting = run.childrenAt(`${PATH}/leases`).sort((a, b) => a.slice(-10).localeCompare(b.slice(-10)));
+  await run.performElsewhere(() => run.other.delete(`${PATH}/leases/${waiting.at(-1)}`));
+  await run.runFor(500);
+  expect(order).toEqual([]);
+  await run.performElsewhere(() => leases[0].release());
+  await run.runFor(500);
+  expect(order).toEqual(['first']);
 });
