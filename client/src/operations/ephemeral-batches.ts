@@ -43,8 +43,6 @@ export interface CreatedBatch {
 
 type Create = MultiOperation & { readonly kind: 'create' };
 
-const ONCE = { [ONE_ATTEMPT]: true };
-
 export class EphemeralBatches {
   readonly #scope: OperationScope;
 
@@ -85,7 +83,7 @@ export class EphemeralBatches {
         isSent = true;
         return this.#create(zk, creates, caller);
       };
-      return await scope.call(attempt, ONCE, bytesOfOperations(creates));
+      return await scope.call(attempt, { [ONE_ATTEMPT]: true }, bytesOfOperations(creates));
     } catch (error) {
       if (isSent && !isRefused(error) && !hasCode(error, 'SESSION_FAILED')) {
         for (const { folder, id } of children) deleteProtected(scope, scope.namespace.toServer(folder), id);
@@ -99,7 +97,7 @@ export class EphemeralBatches {
     const { schemaSet, namespace } = this.#scope;
     if (schemaSet !== undefined) for (const path of znodes) schemaSet.checkDelete(path);
     const deletes = [...znodes, ...folders].map((path) => ({ kind: 'delete', path: namespace.root + path }) as const);
-    const options = timeoutMs === undefined ? ONCE : { ...ONCE, timeoutMs };
+    const options = { [ONE_ATTEMPT]: true, ...(timeoutMs !== undefined && { timeoutMs }) };
     await this.#scope.call((zk, caller) => zk.multi(deletes, { [CALLER]: caller }), options);
   }
 

@@ -39,3 +39,11 @@ test('what is added while delivering is delivered behind', () => {
   machine.drain();
   expect(log).toEqual(['first', 'second', 'third']);
 });
+
+test('only answers are a backlog, so a flood of events keeps no request waiting', () => {
+  const deliveries = new Deliveries(new FakeMachine().ports.clock);
+  deliveries.add('event', () => undefined);
+  expect(deliveries.hasBacklog).toBe(false);
+  deliveries.add('answer', () => undefined);
+  expect(deliveries.hasBacklog).toBe(true);
+});

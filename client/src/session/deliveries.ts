@@ -27,9 +27,9 @@ export class Deliveries {
     this.#clock = clock;
   }
 
-  /** Whether a later turn of the event loop will deliver more. */
+  /** Whether a later turn of the event loop will deliver more replies. Events don't count, because they may never end. */
   get hasBacklog(): boolean {
-    return this.#waiting.length > 0;
+    return this.#waiting.some((each) => each?.kind === 'answer');
   }
 
   /** Whether the session should stop reading. Replies that alternate with events can arrive faster than they leave. */

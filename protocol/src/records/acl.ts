@@ -16,11 +16,15 @@ export interface Acl {
   readonly id: Id;
 }
 
+const aclOf = (permission: keyof typeof Permission, scheme: string, id: string): readonly Acl[] => [
+  { perms: Permission[permission], id: { scheme, id } },
+];
+
 /** The well-known lists (ZooKeeper's `ZooDefs.Ids`). */
-export const OPEN_ACL: readonly Acl[] = [{ perms: Permission.ALL, id: { scheme: 'world', id: 'anyone' } }];
-export const READ_ACL: readonly Acl[] = [{ perms: Permission.READ, id: { scheme: 'world', id: 'anyone' } }];
+export const OPEN_ACL: readonly Acl[] = aclOf('ALL', 'world', 'anyone');
+export const READ_ACL: readonly Acl[] = /* @__PURE__ */ aclOf('READ', 'world', 'anyone');
 /** All permissions for whoever creates the znode; the connection must have authenticated. */
-export const CREATOR_ALL_ACL: readonly Acl[] = [{ perms: Permission.ALL, id: { scheme: 'auth', id: '' } }];
+export const CREATOR_ALL_ACL: readonly Acl[] = /* @__PURE__ */ aclOf('ALL', 'auth', '');
 
 export const identity: Codec<Id> = {
   read: (reader) => ({ scheme: reader.readString(), id: reader.readString() }),

@@ -1,6 +1,7 @@
 /** What a put and a delivery can do without: lists, serial reads, and a new bound client. */
 import { expect, it, vi } from 'vitest';
-import type { RequestMessage } from 'zookeeper-client-ts';
+import { OPEN_ACL, Permission, type RequestMessage } from 'zookeeper-client-ts';
+import { encodeItems } from '../../../recipes/src/queue/item/item-format.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { messagesOf, moreClients, newQueue, numbers } from '../../support/recipes/queue.fixture.ts';
 
@@ -25,6 +26,26 @@ async function trickle(count: number, options = {}) {
 
 it('an item costs its lock with two reads, and its acknowledgement', async () => {
   expect((await trickle(20)).slice(5)).toEqual(Array(15).fill(['multi', 'getData', 'getData', 'multi']));
+});
+
+it('an item that it could not read at its put is delivered too, and an idle consumer then sends nothing', async () => {
+  const run = await connected();
+  const [{ queue }, { queue: producer }] = [newQueue(run.client), newQueue(run.other)];
+  const got: string[] = [];
+  await run.perform(() => void queue.onMessage((value) => got.push(value)));
+  for (const value of numbers(8)) {
+    await run.performElsewhere(() => producer.put(value));
+    await run.runFor(100);
+  }
+  const acl = OPEN_ACL.map(({ id }) => ({ id, perms: Permission.ALL & ~Permission.READ }));
+  const options = { mode: 'PERSISTENT_SEQUENTIAL', data: encodeItems([Buffer.from('hidden')]), acl } as const;
+  const path = await run.performElsewhere(() => run.other.create(`${queue.path}/queue-`, options));
+  await run.performElsewhere(() => run.other.setACL(path, OPEN_ACL));
+  await run.runFor(11_000);
+  expect(got).toEqual([...numbers(8), 'hidden']);
+  const requests = messagesOf<RequestMessage>('tracing:zookeeper:request:asyncEnd');
+  await run.runFor(30_000);
+  expect(requests.filter(({ sessionId }) => sessionId === run.client.sessionId)).toEqual([]);
 });
 
 it('a queue that is used once sets no persistent watch', async () => {

@@ -55,7 +55,7 @@ type AnyIfUnknown<Result> = Result extends NonNullable<unknown> | null | void ? 
 /** What the handler's Map says about a job. */
 type Entry = PromiseSettledResult<unknown>;
 
-/** By job. Undefined if the handler has returned neither a Map nor a list. */
+/** By job. Undefined if the handler has returned no Map, and no list with a result. */
 type Results = ReadonlyMap<unknown, Entry> | undefined;
 
 const NO_RESULT =
@@ -70,6 +70,8 @@ export class Batch<T, Result> {
   /** What the handler has passed to `fail`. */
   readonly #failures = new Map<RunningJob<T, Result>, unknown>();
   /** What `snooze` has returned → its pause. */
+  /** What `fail` has returned. */
+  readonly #placed = new Set<unknown>();
   readonly #snoozes = new Map<unknown, number>();
   #controller: AbortController | undefined;
   /** The job whose signal has fired that of the batch. */
@@ -136,7 +138,9 @@ export class Batch<T, Result> {
         throw new RecipeStateError(`fail comes too late: the batch with the job ${id} of ${path} has ended`, { path });
       publishCaught(error);
       this.#failures.set(running, error);
-      return isRealError(error) ? error : new Error(`the job ${id} of ${path} has failed`, { cause: error });
+      const returned = isRealError(error) ? error : new Error(`the job ${id} of ${path} has failed`, { cause: error });
+      this.#placed.add(returned);
+      return returned;
     };
     const snooze = (pauseMs: number): Error => {
       const thrown = running.snooze(pauseMs);
@@ -148,7 +152,7 @@ export class Batch<T, Result> {
 
   /**
    * Waits for the work in a returned Map or list. Handlers often return what their last call has returned, so what names
-   * no job fails the jobs only if it is a failure.
+   * no job fails the jobs only if it is a failure that `fail` has not placed.
    */
   async #toResults(returned: unknown): Promise<Results> {
     if (!Array.isArray(returned) && !(returned instanceof Map)) return undefined;
@@ -157,8 +161,12 @@ export class Batch<T, Result> {
     const isSettled = awaited.every((entry) => entry.status === 'fulfilled' && isSettledResult(entry.value));
     const results = new Map(given.map(([key], index) => [key, toEntry(awaited[index] as Entry, isSettled)]));
     const jobs = new Set<unknown>(this.#jobs.map(({ job }) => job));
-    for (const [key, entry] of results) if (entry.status === 'rejected' && !jobs.has(key)) throw entry.reason;
-    return results;
+    let hasResults = returned instanceof Map;
+    for (const [key, entry] of results) {
+      if (entry.status === 'fulfilled') hasResults ||= entry.value !== undefined;
+      else if (!jobs.has(key) && !this.#placed.has(entry.reason)) throw entry.reason;
+    }
+    return hasResults ? results : undefined;
   }
 
   /** Never rejects. */

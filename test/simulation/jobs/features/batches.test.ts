@@ -213,6 +213,14 @@ describe('the outcome', () => {
     ]);
   });
 
+  it('of a list with nothing but what fail has returned fails only that job, and the others have no result', async () => {
+    const handler: Handler = (jobs) => Promise.all(jobs.map((job) => send(job).then(() => undefined, job.fail)));
+    const { addEach, ask, outcomes } = await withBatches({ attempts: 1 }, handler);
+    await addEach(['a', 'b', 'c']);
+    expect(await outcomes('a', 'b', 'c')).toEqual(['done 1', 'failed 1', 'done 1']);
+    expect(await ask((queue) => queue.result('a'))).toBeUndefined();
+  });
+
   it('waits for the promises in a list', async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
     const { run, soon, addEach, outcomes } = await withBatches({}, () => [promise]);
