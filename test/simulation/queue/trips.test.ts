@@ -1,6 +1,7 @@
 /** What a put and a delivery can do without: lists, serial reads, and a new bound client. */
 import { expect, it, vi } from 'vitest';
 import { OPEN_ACL, Permission, type RequestMessage } from 'zookeeper-client-ts';
+import { SimpleDistributedQueue } from 'zookeeper-recipes-ts';
 import { encodeItems } from '../../../recipes/src/queue/item/item-format.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { messagesOf, moreClients, newQueue, numbers } from '../../support/recipes/queue.fixture.ts';
@@ -46,6 +47,14 @@ it('an item that it could not read at its put is delivered too, and an idle cons
   const requests = messagesOf<RequestMessage>('tracing:zookeeper:request:asyncEnd');
   await run.runFor(30_000);
   expect(requests.filter(({ sessionId }) => sessionId === run.client.sessionId)).toEqual([]);
+});
+
+it('each poll of an empty simple queue answers at once', async () => {
+  const run = await connected();
+  const queue = new SimpleDistributedQueue(run.client, '/simple');
+  const startedAt = run.world.nowMs;
+  for (let count = 0; count < 10; count++) expect(await run.perform(() => queue.poll())).toBeUndefined();
+  expect(run.world.nowMs - startedAt).toBeLessThan(500);
 });
 
 it('a queue that is used once sets no persistent watch', async () => {

@@ -69,9 +69,9 @@ export class Batch<T, Result> {
   readonly #jobs: readonly RunningJob<T, Result>[];
   /** What the handler has passed to `fail`. */
   readonly #failures = new Map<RunningJob<T, Result>, unknown>();
-  /** What `snooze` has returned → its pause. */
   /** What `fail` has returned. */
   readonly #placed = new Set<unknown>();
+  /** What `snooze` has returned → its pause. */
   readonly #snoozes = new Map<unknown, number>();
   #controller: AbortController | undefined;
   /** The job whose signal has fired that of the batch. */
@@ -138,7 +138,8 @@ export class Batch<T, Result> {
         throw new RecipeStateError(`fail comes too late: the batch with the job ${id} of ${path} has ended`, { path });
       publishCaught(error);
       this.#failures.set(running, error);
-      const returned = isRealError(error) ? error : new Error(`the job ${id} of ${path} has failed`, { cause: error });
+      // Never `error` itself, which may be the failure of other jobs too.
+      const returned = new Error(`the job ${id} of ${path} has failed`, { cause: error });
       this.#placed.add(returned);
       return returned;
     };

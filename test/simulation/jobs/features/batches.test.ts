@@ -221,6 +221,14 @@ describe('the outcome', () => {
     expect(await ask((queue) => queue.result('a'))).toBeUndefined();
   });
 
+  it('of a list with an error that fail got for only one of its jobs is that of a throw', async () => {
+    const shared = new Error('refused');
+    const handler: Handler = (jobs) => jobs.map((job) => (job.id === 'a' ? job.fail(shared) : Promise.reject(shared)));
+    const { addEach, outcomes } = await withBatches({ attempts: 1 }, handler);
+    await addEach(['a', 'b']);
+    expect(await outcomes('a', 'b')).toEqual(['failed 1', 'failed 1']);
+  });
+
   it('waits for the promises in a list', async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
     const { run, soon, addEach, outcomes } = await withBatches({}, () => [promise]);
