@@ -131,7 +131,8 @@ export class LockNode {
     if (this.#call === undefined) return false;
     const overtakers = this.line.calls.overtakersOf(znode);
     for (const other of overtakers) this.#overtakers = (this.#overtakers ?? new Map()).set(other.name, other);
-    if (overtakers[0] !== undefined) this.#listenTo(overtakers[0]);
+    // They make way in their order, and a look after each would take cubic time.
+    if (overtakers.length > 0) this.#listenTo(overtakers.at(-1));
     return overtakers.length > 0;
   }
 

@@ -4,6 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { RequestMessage } from 'zookeeper-client-ts';
 import { InterProcessReadWriteLock, InterProcessSemaphoreV2, LeaderLatch, lockManager } from 'zookeeper-recipes-ts';
 import { CROWDS } from '../../../bench/growth-crowds.ts';
+import { CallOrder } from '../../../recipes/src/ownership/call-order.ts';
 import { lineOf, SHORT_LIST_MAX } from '../../../recipes/src/ownership/line.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { messagesOf } from '../../support/recipes/queue.fixture.ts';
@@ -152,4 +153,15 @@ it('a waiter of a full semaphore with a high limit keeps its place when its perm
   await run.performElsewhere(() => leases[0].release());
   await run.runFor(500);
   expect(order).toEqual(['first']);
+});
+
+it('an attempt that many later ones have overtaken does not look again after each of them', async () => {
+  const run = await connected();
+  const looks = vi.spyOn(CallOrder.prototype, 'overtakersOf');
+  const manager = lockManager(run.client, '/new');
+  const attempt = () => manager.request('a', { mode: 'shared', ifAvailable: true }, (lock) => lock !== null);
+  const granted = await run.perform(() => Promise.all(Array.from({ length: 700 }, attempt)));
+  expect(granted.filter(Boolean)).toHaveLength(700);
+  expect(looks.mock.results.some(({ value }) => value.length > 100)).toBe(true);
+  expect(looks.mock.calls.length).toBeLessThan(10 * 700);
 });
