@@ -9,7 +9,7 @@ import type { ReconnectBackoff } from './timing/reconnect-and-ping-timing.ts';
 
 /** Callbacks to the owner of the session. */
 export interface SessionHandler {
-  /** Whether received replies or events still wait for their delivery. */
+  /** Whether received replies still wait for their delivery. */
   hasBacklog?(): boolean;
   /** Whether so many wait that reading should pause. */
   isOverloaded?(): boolean;

@@ -1,4 +1,4 @@
-/** The scope of a `withSession` that lasts until it is left, or its session ends. A new one would cost a put a fifth of its time. */
+/** The scope of a `withSession` that lasts until it is left, or its session ends. A new one would cost a put a tenth of its time. */
 import type { CuratorFramework, SessionScope } from 'zookeeper-client-ts';
 import { inBackground, onAbort } from 'zookeeper-client-ts/internal';
 
