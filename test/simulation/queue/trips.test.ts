@@ -1,7 +1,7 @@
 /** What a put and a delivery can do without: lists, serial reads, and a new bound client. */
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { OPEN_ACL, Permission, type RequestMessage } from 'zookeeper-client-ts';
-import { SimpleDistributedQueue } from 'zookeeper-recipes-ts';
+import { DistributedDelayQueue, SimpleDistributedQueue, string } from 'zookeeper-recipes-ts';
 import { encodeItems } from '../../../recipes/src/queue/item/item-format.ts';
 import { connected } from '../../support/recipes/clients.fixture.ts';
 import { messagesOf, moreClients, newQueue, numbers } from '../../support/recipes/queue.fixture.ts';
@@ -25,28 +25,58 @@ async function trickle(count: number, options = {}) {
   return each;
 }
 
+/** No persistent watch reports this item. */
+async function putHidden(run, prefix: string) {
+  const acl = OPEN_ACL.map(({ id }) => ({ id, perms: Permission.ALL & ~Permission.READ }));
+  const options = { mode: 'PERSISTENT_SEQUENTIAL', data: encodeItems([Buffer.from('hidden')]), acl } as const;
+  const path = await run.performElsewhere(() => run.other.create(prefix, options));
+  await run.performElsewhere(() => run.other.setACL(path, OPEN_ACL));
+}
+
 it('an item costs its lock with two reads, and its acknowledgement', async () => {
   expect((await trickle(20)).slice(5)).toEqual(Array(15).fill(['multi', 'getData', 'getData', 'multi']));
 });
 
-it('an item that it could not read at its put is delivered too, and an idle consumer then sends nothing', async () => {
+describe.each([
+  ['a lone consumer', 1],
+  ['competing consumers', 3],
+])('%s, with an item that was not readable at its put', (_, count) => {
+  it.each([
+    ['at once', 0],
+    ['after a quiet minute', 60_000],
+  ])('%s: it is delivered, and then nothing is sent', async (_, quietMs) => {
+    const run = await connected();
+    const { queue: producer } = newQueue(run.other);
+    const clients = await moreClients(run, count);
+    const got: string[] = [];
+    for (const client of clients) newQueue(client).queue.onMessage((value) => got.push(value));
+    await run.runFor(100);
+    for (const value of numbers(8)) {
+      await run.performElsewhere(() => producer.put(value));
+      await run.runFor(100);
+    }
+    await run.runFor(quietMs);
+    await putHidden(run, `${producer.path}/queue-`);
+    await run.runFor(11_000);
+    expect(got).toEqual([...numbers(8), 'hidden']);
+    await run.runFor(11_000);
+    const requests = messagesOf<RequestMessage>('tracing:zookeeper:request:asyncEnd');
+    await run.runFor(30_000);
+    expect(requests.filter(({ sessionId }) => sessionId !== run.other.sessionId)).toEqual([]);
+  });
+});
+
+it('the consumer of a long delay queue gets an item that was not readable at its put', async () => {
   const run = await connected();
-  const [{ queue }, { queue: producer }] = [newQueue(run.client), newQueue(run.other)];
+  const queue = new DistributedDelayQueue(run.client, '/later', { serializer: string });
+  const tomorrow = new Date(run.client.clock.wallTime() + 86_400_000);
+  await run.perform(() => Promise.all(numbers(40).map((value) => queue.put(value, tomorrow))));
   const got: string[] = [];
   await run.perform(() => void queue.onMessage((value) => got.push(value)));
-  for (const value of numbers(8)) {
-    await run.performElsewhere(() => producer.put(value));
-    await run.runFor(100);
-  }
-  const acl = OPEN_ACL.map(({ id }) => ({ id, perms: Permission.ALL & ~Permission.READ }));
-  const options = { mode: 'PERSISTENT_SEQUENTIAL', data: encodeItems([Buffer.from('hidden')]), acl } as const;
-  const path = await run.performElsewhere(() => run.other.create(`${queue.path}/queue-`, options));
-  await run.performElsewhere(() => run.other.setACL(path, OPEN_ACL));
+  await run.runFor(60_000);
+  await putHidden(run, '/later/queue-|00000001|');
   await run.runFor(11_000);
-  expect(got).toEqual([...numbers(8), 'hidden']);
-  const requests = messagesOf<RequestMessage>('tracing:zookeeper:request:asyncEnd');
-  await run.runFor(30_000);
-  expect(requests.filter(({ sessionId }) => sessionId === run.client.sessionId)).toEqual([]);
+  expect(got).toEqual(['hidden']);
 });
 
 it('each poll of an empty simple queue answers at once', async () => {

@@ -103,7 +103,7 @@ export class Reservations {
     }
     if (item === undefined || !this.#isDue(item)) {
       view.backoff.onIdle();
-      const resumeMs = Math.min(view.items.nextResumeAt, view.liveUntil) - this.#clock.now();
+      const resumeMs = Math.min(view.items.nextResumeAt, view.lookAt) - this.#clock.now();
       if (item === undefined) return Number.isFinite(resumeMs) ? sleepFor(resumeMs) : SLEEP;
       return pollUntil(Math.min(item.dueAt - this.#clock.wallTime(), resumeMs), WALL_CLOCK_CHECK_MS);
     }
