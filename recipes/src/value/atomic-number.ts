@@ -16,7 +16,7 @@ export interface Arithmetic<T> {
   readonly negate: (a: T) => T;
 }
 
-/** Each change resolves to an {@link AtomicResult}: look at `succeeded`. */
+/** Each change resolves to an {@link AtomicResult}. Without options, it has succeeded then. */
 export class DistributedAtomicNumber<T extends number | bigint> extends AtomicZnode<T, T> {
   readonly #arithmetic: Arithmetic<T>;
 

@@ -44,11 +44,12 @@ export interface PromotedToLock {
 
 export interface AtomicOptions {
   /**
-   * The retry policy for conflicts: by default 100 attempts, with pauses that grow to a second. The client's own policy
+   * The retry policy for conflicts: by default 100 attempts, with pauses that grow to a second. A change then rejects with
+   * `BadVersionError`, but with your own policy or a lock it resolves with `succeeded: false`. The client's own policy
    * handles lost connections.
    */
   readonly retry?: RetryPolicy | undefined;
-  /** The lock to use when `retry` gives up. Without it, the result has `succeeded: false`. */
+  /** The lock to use when `retry` gives up. */
   readonly promotedToLock?: PromotedToLock | undefined;
 }
 
@@ -220,12 +221,17 @@ export class AtomicZnode<T, Missing> {
   }
 
   async #change(request: ChangeRequest<T, Missing>): Promise<AtomicResult<T | Missing>> {
-    const { retry = growingRetry(this.#backoff, DEFAULT_TRIES), promotedToLock } = this.#parts.options;
+    const { retry, promotedToLock } = this.#parts.options;
     const stats = noStats();
-    const optimistic = await this.#tryUnder(retry, request);
+    const optimistic = await this.#tryUnder(retry ?? growingRetry(this.#backoff, DEFAULT_TRIES), request);
     stats.optimisticTries = optimistic.tries;
     stats.optimisticTimeMs = optimistic.timeMs;
-    if (optimistic.trial.kind !== 'overtaken' || promotedToLock === undefined) return toResult(optimistic.trial, stats);
+    if (optimistic.trial.kind !== 'overtaken') return toResult(optimistic.trial, stats);
+    if (promotedToLock === undefined) {
+      if (retry !== undefined) return toResult(optimistic.trial, stats);
+      const why = `other writers were faster ${DEFAULT_TRIES} times, so nothing was changed: try again`;
+      throw new BadVersionError(`${CHANGE} at ${this.path}: ${why}`, { path: this.path });
+    }
     const startedAt = this.#client.clock.now();
     // The lock does not stop writers that have not come so far.
     request.contest.insist();

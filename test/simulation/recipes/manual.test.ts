@@ -22,7 +22,7 @@ import { connected } from '../../support/recipes/clients.fixture.ts';
 import type { MessageFault } from '../../support/simulator/message-faults.ts';
 
 describe('recipes', () => {
-  it('an atomic change is tried 100 times by default', async () => {
+  it('an atomic change is tried 100 times by default, and then rejects', async () => {
     const run = await connected();
     const { client } = run;
     await run.perform(() => client.create('/n', { data: Buffer.alloc(8) }));
@@ -30,8 +30,9 @@ describe('recipes', () => {
     const read = await run.perform(() => client.getData('/n'));
     await run.perform(() => client.setData('/n', read.data));
     vi.spyOn(client, 'getData').mockResolvedValue(read);
-    const result = await run.perform(() => new DistributedAtomicLong(client, '/n').increment());
-    expect(result).toMatchObject({ succeeded: false, stats: { optimisticTries: 100 } });
+    const changing = run.perform(() => new DistributedAtomicLong(client, '/n').increment());
+    await expect(changing).rejects.toMatchObject({ code: 'BAD_VERSION', path: '/n' });
+    expect(vi.mocked(client.getData).mock.calls.filter(([path]) => path === '/n')).toHaveLength(100);
   });
 
   it('a cached number gives the rest of its block after the client is closed, and nobody else gets it', async () => {
