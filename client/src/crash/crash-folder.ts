@@ -3,10 +3,10 @@
  * Decision 25 has the reasons.
  *
  * The signs form a ring, in the order of their names. A session keeps connections to the next four living ones. It looks again
- * when one of these ends, or when a newcomer connects. A newcomer tries each sign once. Nothing polls.
+ * when one of these ends, or when a newcomer connects. A newcomer tries each sign once.
  *
  * What must always hold:
- * - The listener closes only when the session is over for this process.
+ * - A listener closes only when the session is over for this process, also that of a lost sign. Its file may lie elsewhere.
  * - A dead session is tried by one process, and by a second if that one dies or fails. Each handshake renews it, so
  *   repeated failures would keep it alive.
  * - Only a first look connects to a sign that it won't follow. Each connection makes its owner look, so the looks would
@@ -14,7 +14,7 @@
  * - No failure reaches the program, except that of `outlastProcess`. The session timeout decides, as without the option.
  */
 import { createRequire } from 'node:module';
-import { createServer, type Socket } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
 import timers from 'node:timers';
 import { KeeperState } from 'zookeeper-protocol-ts';
 import { FolderError } from '../errors/errors.ts';
@@ -34,6 +34,8 @@ const PAUSE_MS = 25;
 const FOLLOWED = 4;
 /** Both tries, with some time to spare. */
 const CLOSING_MS_MAX = 2.5 * TRY_MS;
+/** So often a session checks that its sign is still there. */
+const CHECK_MS = 10_000;
 
 const CONSEQUENCE = 'so after a crash, a successor waits for the session timeout';
 
@@ -59,10 +61,8 @@ export class CrashFolder implements SessionSign {
   firstLook: Promise<void> | undefined;
   readonly #options: CrashFolderOptions;
   readonly #startedAt = systemClock.now();
-  readonly #listener = createServer((follower) => {
-    this.#keep(follower);
-    this.#lookSoon();
-  });
+  readonly #listeners: Server[] = [];
+  #check: NodeJS.Timeout | undefined;
   /** In both directions. */
   readonly #connections = new Set<Socket>();
   /** The name of a sign → the connection to it. */
@@ -78,8 +78,6 @@ export class CrashFolder implements SessionSign {
 
   constructor(options: CrashFolderOptions) {
     this.#options = options;
-    // A connection could not be accepted: the sign is there all the same.
-    this.#listener.on('error', () => undefined).unref();
   }
 
   onState(state: KeeperState, _server: string | undefined, session: SessionKey): void {
@@ -87,10 +85,7 @@ export class CrashFolder implements SessionSign {
     // A try on the former server may fail later than the next look.
     for (const closing of this.#closings.values()) void closing.then(() => this.#lookSoon());
     if (this.#looks !== undefined) return this.#lookSoon();
-    const { path, sync, warn } = this.#options;
-    this.#looks = this.#begin(session).catch((error) =>
-      warn(`the crashFolder ${path} can't be used, ${CONSEQUENCE}: ${messageOf(error)}`),
-    );
+    this.#looks = this.#begin(session).catch(this.#warn);
     this.firstLook = new Promise((resolve) => {
       const end = (): void => {
         clearTimeout(timer);
@@ -100,7 +95,7 @@ export class CrashFolder implements SessionSign {
       const timer = setTimeout(end, this.#waitMsMax()).unref();
       // Another process may have closed a session just now, on another server.
       void this.#untilIdle()
-        .then(() => this.#signs && sync())
+        .then(() => this.#signs && this.#options.sync())
         .then(end, end);
     });
   }
@@ -119,7 +114,8 @@ export class CrashFolder implements SessionSign {
     const signs = this.#signs;
     this.#signs = undefined;
     signs?.hide();
-    this.#listener.close();
+    clearTimeout(this.#check);
+    for (const listener of this.#listeners) listener.close();
     for (const connection of this.#connections) connection.destroy();
     void this.#untilIdle().then(() => signs?.close());
   }
@@ -137,14 +133,36 @@ export class CrashFolder implements SessionSign {
     await Promise.all(this.#closings.values());
   }
 
+  readonly #warn = (error: unknown): void =>
+    this.#options.warn(`the crashFolder ${this.#options.path} can't be used, ${CONSEQUENCE}: ${messageOf(error)}`);
+
+  /** Makes a lost sign anew, with its folders. */
+  #checkLater(signs: Signs, session: SessionKey): void {
+    this.#check = setTimeout(() => {
+      // After `process.setuid`, the sign is only out of our reach.
+      if (!signs.isLost() || signs.hide() !== undefined) return void this.#check?.refresh();
+      this.#looks = this.#untilIdle()
+        .then(() => this.#signs && this.#begin(session))
+        .catch(this.#warn);
+    }, CHECK_MS).unref();
+  }
+
   async #begin(session: SessionKey): Promise<void> {
     // A thread's sign would close with the thread, while the rest of the process may still work under its locks.
     if (!isMainThread()) throw new Error('it needs the main thread');
     const signs = new Signs(this.#options.path, this.#options.servers());
+    this.#signs?.close();
     this.#signs = signs;
+    this.#checkLater(signs, session);
+    const listener = createServer((follower) => {
+      this.#keep(follower);
+      this.#lookSoon();
+    });
+    // A connection could not be accepted: the sign is there all the same.
+    this.#listeners.push(listener.on('error', () => undefined).unref());
     try {
       // First, so that of two newcomers at least one sees the other.
-      if (!this.#outlastsProcess) await signs.show(session, this.#listener);
+      if (!this.#outlastsProcess) await signs.show(session, listener);
       if (this.#outlastsProcess) signs.hide();
     } finally {
       // Also on a full disk.

@@ -50,6 +50,7 @@ const pathOf = (descriptor: number, name = ''): string => join(`/proc/self/fd/${
 
 export class Signs {
   readonly #folder: number;
+  readonly #address: string;
   readonly #place: string;
   /** It stays this session's place in the ring when the sign is gone. */
   #own = '';
@@ -61,6 +62,7 @@ export class Signs {
     if (process.platform !== 'linux') throw new Error('it needs Linux');
     const user = process.geteuid?.();
     const path = join(folder, `sessions-${user}-${hash(servers.toSorted()).toString('hex', 0, 8)}`);
+    this.#address = path;
     makeFolder(path, 0o700);
     this.#folder = fs.openSync(path, fs.constants.O_DIRECTORY | fs.constants.O_NOFOLLOW);
     try {
@@ -102,6 +104,11 @@ export class Signs {
     const code = this.#isShown ? this.#unlink(this.#own) : undefined;
     this.#isShown = code !== undefined && code !== 'ENOENT';
     return this.#isShown ? code : undefined;
+  }
+
+  /** Whether a newcomer would miss the own sign, because somebody has deleted or moved it. */
+  isLost(): boolean {
+    return this.#isShown && !fs.existsSync(join(this.#address, this.#own));
   }
 
   /** Once around the ring, from the own sign on. @throws Error with a system code */

@@ -59,7 +59,7 @@ describe.skipIf(lacksLinux())('a session', () => {
   it.each([
     ['sign', (sign: string) => sign],
     ['folder', (sign: string) => dirname(dirname(sign))],
-  ])('is left to its timeout if its %s was deleted', async (_, toDeleted) => {
+  ])('is left to its timeout if it dies just after its %s was deleted', async (_, toDeleted) => {
     const { hold, visit, signs } = await startMachine();
     const holder = await hold('a');
     const [sign = ''] = signs();
@@ -69,6 +69,31 @@ describe.skipIf(lacksLinux())('a session', () => {
     expect((await visit()).holders).toEqual(['a']);
     await neighbour.client.close();
     expect(neighbour.warnings).toEqual([]);
+  });
+
+  it.each([
+    ['sign was deleted', (sign: string) => fs.rmSync(sign)],
+    ['folder was deleted', (_: string, folder: string) => fs.rmSync(folder, { recursive: true })],
+    ['folder was moved', (_: string, folder: string) => fs.renameSync(folder, `${folder}-aside`)],
+  ])('shows a new sign if its %s, and its neighbour closes it after a kill', async (_, lose) => {
+    const { hold, signs, folder, holders } = await startMachine();
+    const holder = await hold('a');
+    const [sign = ''] = signs();
+    const neighbour = await hold('b');
+    lose(sign, folder);
+    await expect.poll(() => signs().filter((each) => !each.endsWith('.new')), { timeout: 30_000 }).toHaveLength(2);
+    expect(await holders()).toEqual(['a', 'b']);
+    await holder.kill();
+    await expect.poll(holders).toEqual(['b']);
+    expect(holder.stderr + neighbour.stderr).not.toContain("can't be used");
+  });
+
+  it('warns if its deleted folder cannot be made again', async () => {
+    const { hold, folder } = await startMachine();
+    const holder = await hold('a');
+    fs.rmSync(folder, { recursive: true });
+    fs.writeFileSync(folder, '');
+    await expect.poll(() => holder.stderr, { timeout: 30_000 }).toMatch(/the crashFolder \S+ can't be used.*ENOTDIR/);
   });
 });
 
