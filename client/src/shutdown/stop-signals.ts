@@ -7,6 +7,7 @@
  * - The program's own listeners get the signal once, and decide when to exit.
  */
 
+import { constants } from 'node:os';
 import { simulatedPorts } from '../transport/tcp-transport.ts';
 import { announceKill } from './before-kill.ts';
 
@@ -58,6 +59,8 @@ export function onStopSignal({ stop, onCutOff }: StopListener): () => void {
     if (fatal === undefined) return;
     announceKill();
     process.kill(process.pid, fatal);
+    // Linux ignores that signal for the first process of a container.
+    if (process.pid === 1) setTimeout(process.exit, ECHO_MS, 128 + constants.signals[fatal]).unref();
   };
   const stopListening = (): void => {
     process.off('removeListener', onRemoved);

@@ -1,11 +1,12 @@
 // @module-tag long
 /** A program that is told to stop, as `npm run build` made the client. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { closeOnSignals, connect } from 'zookeeper-client-ts';
 import { JobQueue } from 'zookeeper-recipes-ts';
 import { TestingServer } from 'zookeeper-server-ts/testing';
+import { isSkipped } from '../../support/process/needed-programs.fixture.ts';
 
 const recipes = new URL('../../../recipes/dist/index.js', import.meta.url);
 const library = new URL('../../../client/dist/index.js', import.meta.url);
@@ -54,6 +55,24 @@ describe('closeOnSignals', () => {
       const order = "{ close: () => console.log('second') }, { close: async () => console.log('first') }";
       const result = await stop(`closeOnSignals(client, ${order});`, signal);
       expect(result).toEqual({ code: null, endedBy: signal, output: 'ready\nfirst\nsecond\n', isAlive: false });
+    },
+  );
+
+  const whyNoContainer =
+    spawnSync('unshare', ['--pid', '--fork', 'true']).status === 0 ? undefined : 'it needs root on Linux';
+  it.skipIf(isSkipped('process 1', [], whyNoContainer))(
+    'ends the first process of a container, which Linux shields from its own signal',
+    async () => {
+      const code = program("closeOnSignals(client); process.kill(process.pid, 'SIGTERM');");
+      const words = ['--pid', '--fork', '--kill-child', process.execPath, '--input-type=module', '-e', code];
+      const child = spawn('unshare', words, {
+        env: { ...process.env, CONNECT: server.connectString },
+        stdio: 'ignore',
+      });
+      onTestFinished(() => void child.kill('SIGKILL'));
+      expect(await once(child, 'close')).toEqual([143, null]);
+      await using client = await connect(server.connectString);
+      expect(await client.checkExists('/alive')).toBeUndefined();
     },
   );
 
