@@ -8,6 +8,9 @@ const BY_NAME = new Map(
   PARTS.flatMap((folder) => entryPointsOf(folder).map(({ name, stem }) => [name, `${folder}/src/${stem}`])),
 );
 
+/** It is for those who change the file, and no editor shows it. Only that of an entry point is for users. */
+const FILE_COMMENT = /^\/\*\*(?:(?!\*\/).)*\*\/\n(?=import |\/\*\*)/s;
+
 /**
  * Copies the declarations that these entry points reach. Imports between the packages become relative. The compiler writes
  * them a second time for this, without the `@internal` members, which our packages need of each other.
@@ -19,6 +22,7 @@ export function copyDeclarations(stems) {
     const toImported = (target) =>
       target.startsWith('.') ? join(dirname(file), target.replace(/\.ts$/, '')) : BY_NAME.get(target);
     const text = read(`package/dist/types/${file}.d.ts`)
+      .replace(file.startsWith('package/') ? '' : FILE_COMMENT, '')
       .replace(/^import '.*;\n?/gm, '')
       .replace(/\b(from |import\()(['"])([^'"]+)\2/g, (match, before, quote, target) => {
         const imported = toImported(target);

@@ -22,6 +22,8 @@ export const join = ({ output, plugins = [], ...options }) =>
     plugins: [...plugins, withSourceMaps],
     // On a busy machine, it would advise those who install the package to tune the build.
     checks: { bundlerTimings: false },
+    // The source maps say where each line comes from.
+    experimental: { attachDebugInfo: 'none' },
     ...options,
     output: { keepNames: true, comments: { jsdoc: false }, sourcemap: true, sourcemapExcludeSources: true, ...output },
   });

@@ -9,6 +9,7 @@ export interface OptionNames extends ReadonlySet<string> {
 }
 
 /** The names of all options of a kind, with `'flag'` for the booleans. The compiler reports a name that is missing. */
+/* @__NO_SIDE_EFFECTS__ */
 export function optionNames<Name extends PropertyKey>(
   names: Readonly<Record<Exclude<Name, symbol>, true | 'flag'>>,
 ): OptionNames {
@@ -102,3 +103,7 @@ export const nameOfKind = (value: unknown): string => {
   if (Array.isArray(value)) return 'a list';
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 };
+
+export function checkListener(listener: unknown): asserts listener is (...args: never[]) => unknown {
+  if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
+}

@@ -3,9 +3,8 @@
  * and the other listeners still run.
  */
 import { shareClasses } from 'zookeeper-protocol-ts/internal';
-import { checkEventName } from '../checks/option-checks.ts';
+import { checkEventName, checkListener } from '../checks/option-checks.ts';
 import { ListenerList } from '../collections/listener-list.ts';
-import { InvalidArgumentError } from '../errors/errors.ts';
 import { type Origin, toFailureEntry } from '../telemetry/failure-line.ts';
 import { debugLogger, type Logger, log } from '../telemetry/logger.ts';
 import { publishCaught } from '../telemetry/story-channels.ts';
@@ -56,7 +55,7 @@ export class EventSource<Events extends EventArgumentsOf<Events>> extends Listen
   }
 
   #listen(name: PropertyKey, listener: unknown): () => void {
-    if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
+    checkListener(listener);
     // Node's `events.once` and `events.on` listen for `error` on whatever they are given.
     if (this.#names !== undefined && name !== 'error') checkEventName(name, this.#names);
     const event = endsNodeWait(name, listener) ? OWN_FAILURE : name;

@@ -1,6 +1,7 @@
 /** Gives everything that has `on` the other methods of Node's emitters, which `fromEvent` and `events.once` need. */
+
+import { checkListener } from '../checks/option-checks.ts';
 import { ChurnMap } from '../collections/churn-map.ts';
-import { InvalidArgumentError } from '../errors/errors.ts';
 
 /** Event name → the arguments of its listeners. With an index signature, it would accept every misspelt name. */
 export type EventArgumentsOf<Events> = Record<keyof Events, readonly unknown[]>;
@@ -54,7 +55,7 @@ export abstract class Listenable<Events extends EventArgumentsOf<Events>> {
 
   /** Like `on`, for the next such event only. */
   once<Name extends PropertyKey>(name: EventName<Events, Name>, listener: ListenerOf<Events, Name>): () => void {
-    if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
+    checkListener(listener);
     const onEvent: typeof listener = (...args) => {
       remove();
       // The source may wait for an async listener, and reports its rejection.
@@ -84,7 +85,7 @@ export abstract class Listenable<Events extends EventArgumentsOf<Events>> {
   }
 
   #off(name: PropertyKey, listener: unknown): void {
-    if (typeof listener !== 'function') throw new InvalidArgumentError('listener', 'not a function');
+    checkListener(listener);
     const ofListener = this.#listenings?.get(listener);
     ofListener?.findLast((each) => each.name === name)?.remove();
   }

@@ -223,3 +223,7 @@ export function checkFrameBytes(bytes: number | undefined, option: string): numb
   if (bytes === undefined || (Number.isInteger(bytes) && bytes >= 1024 && bytes <= 0x7fff_ffff)) return bytes;
   throw new InvalidArgumentError(option, `${String(bytes)} is not a whole number of bytes from 1024 on`);
 }
+
+export function checkScheme(scheme: unknown): void {
+  if (typeof scheme !== 'string' || scheme === '') throw new InvalidArgumentError('scheme', 'must be a name');
+}

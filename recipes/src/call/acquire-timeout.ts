@@ -55,7 +55,7 @@ export const checkAcquireOptions = (call: string, options: AcquireOptions): void
 
 /** @throws InvalidArgumentError if the time is negative or not a number */
 export function checkTimeout(timeoutMs: number | undefined, argument = 'timeoutMs'): number {
-  const limitMs = timeoutMs ?? Number.POSITIVE_INFINITY;
+  const limitMs = timeoutMs ?? Infinity;
   if (typeof limitMs === 'number' && limitMs >= 0) return limitMs;
   throw new InvalidArgumentError(argument, `${String(limitMs)} is not a number of ms from 0 on`);
 }
@@ -152,7 +152,7 @@ export async function withinTime<T>(limit: Limit<T>, work: (signal: AbortSignal)
   const stopCounting = limit.isUncounted ? undefined : countWaiting(clock, limit.path, bytes, !limit.outage);
   try {
     const call =
-      limit.signal === undefined && limitMs === Number.POSITIVE_INFINITY
+      limit.signal === undefined && limitMs === Infinity
         ? wait(limit.outage ?? silentSignalOf(clock))
         : new Promise<T>((resolve, reject) =>
             new LimitedWait({ limit, client, clock, limitMs, resolve, reject }).run(wait),

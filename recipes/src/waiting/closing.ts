@@ -49,7 +49,7 @@ const TIMER_MS_MAX = 0x7fff_ffff;
  */
 export function doneWithinLimit(
   client: CuratorFramework,
-  { timeoutMs: ownMs = Number.POSITIVE_INFINITY, signal }: Limit,
+  { timeoutMs: ownMs = Infinity, signal }: Limit,
   cleanUp: Promise<void>,
 ): Promise<void> {
   const timeoutMs = Math.min(ownMs, internalsOf(client).operationTimeoutMs ?? ownMs);

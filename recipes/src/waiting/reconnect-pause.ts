@@ -19,7 +19,7 @@ const PAUSE_MS_MAX = 30_000;
 export class ReconnectPause {
   readonly #clock: Clock;
   readonly #random: () => number;
-  #latest = Number.NEGATIVE_INFINITY;
+  #latest = -Infinity;
   /** Reconnects since the connection was last steady. */
   #count = 0;
 

@@ -66,7 +66,7 @@ export class SlowCalls {
 
   /** The time until one of the present calls must be logged. */
   get #nextSlowMs(): number {
-    let first = Number.POSITIVE_INFINITY;
+    let first = Infinity;
     for (const { startedAt, slowMs } of this.#calls.values()) first = Math.min(first, startedAt + slowMs);
     return first - this.#client.clock.now();
   }

@@ -37,7 +37,7 @@ class Starts {
   readonly #waiting: (() => void)[] = [];
   #isRunning = false;
   /** When the event loop was last seen to turn. */
-  #turnedAt = Number.NEGATIVE_INFINITY;
+  #turnedAt = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
