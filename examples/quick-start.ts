@@ -1,10 +1,9 @@
-import { CuratorFramework, closeOnSignals, JobQueue, lead, lockManager } from 'curator-ts';
+import { closeOnSignals, connect, JobQueue, lead, lockManager } from 'curator-ts';
 import { embedded } from 'curator-ts/embedded';
 import { watch } from 'curator-ts/rx';
 
-// The fluent client. The processes of one machine share this folder, and you run no server.
-// For servers, ours or Apache's, use their address, such as 'zk1:2181,zk2:2181'.
-const client = CuratorFramework.builder().connectString(embedded('./data')).build().start();
+// CONNECT names servers, ours or Apache's, as in zk1:2181,zk2:2181. Without it, the processes share a folder.
+const client = await connect(process.env.CONNECT ?? embedded('./data'));
 closeOnSignals(client);
 await client.create().orSetData().creatingParentsIfNeeded().forPath('/config/greeting', 'hello');
 
@@ -16,7 +15,7 @@ await lockManager(client, '/locks').request('import', () => console.log('importi
 
 // A queue: one worker runs each job, and another takes over if it dies.
 const mails = new JobQueue(client, '/jobs/mail');
-mails.work(({ data }) => console.log(`sending to ${data}`), { attempts: 5 });
+mails.work(({ data }) => console.log(`sending to ${data}`));
 await mails.add('ann@example.org');
 
 // An RxJS watch stream: every process sees the value now, and each change.

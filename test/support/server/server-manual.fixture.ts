@@ -2,7 +2,13 @@
 import { readFileSync } from 'node:fs';
 
 /** The text of all pages about the server's settings, limits and commands. */
-export const page = ['reference/server', 'operate/server', 'migrate/from-apache', 'internals/server']
+export const page = [
+  'reference/server',
+  'operate/server',
+  'migrate/from-apache',
+  'internals/server',
+  'internals/server-details',
+]
   .map((name) => readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), 'utf8'))
   .join('\n');
 
