@@ -52,6 +52,8 @@ export class MembershipChanges implements Onlooker {
    */
   readonly #mover: ServerId | undefined;
   readonly #proposed: Ensemble[] = [];
+  /** Which server has logged which list. */
+  readonly #logged: { readonly name: string; readonly list: Ensemble }[] = [];
   #deaths: LeaderDeaths | undefined;
 
   constructor(
@@ -101,9 +103,11 @@ export class MembershipChanges implements Onlooker {
 
   readonly onAppended = (server: ObservedServer, proposal: Proposal): void => {
     this.#deaths?.onAppended(server, proposal);
-    const text = server.role === 'leader' ? proposedTexts(Batch.of(proposal))[0] : undefined;
+    const [text] = proposedTexts(Batch.of(proposal));
     if (text === undefined) return;
     const next = listOf(text);
+    this.#logged.push({ name: server.name, list: next });
+    if (server.role !== 'leader') return;
     this.#proposed.push(next);
     this.#deaths?.onProposed(server, this.checker.current, next);
   };
@@ -111,16 +115,35 @@ export class MembershipChanges implements Onlooker {
   readonly onDelivered = (server: ObservedServer, proposal: Proposal): void =>
     this.#deaths?.onDelivered(server, proposal);
 
-  /** The fewest servers that must be able to elect a leader: a quorum of each list that may still count. */
-  drawCore(): readonly string[] {
-    const { lists, current } = this.checker;
-    const open = [...lists.slice(-2), ...this.#proposed.filter(({ version }) => version > current.version)];
+  /**
+   * The fewest servers that must be able to elect a leader: a quorum of each list that may still count.
+   * @param kept servers that are among them in any case
+   */
+  drawCore(kept: readonly string[] = []): readonly string[] {
+    const open = this.#openLists;
     let core = this.#shuffled();
-    for (const spare of core) {
+    for (const spare of core.filter((id) => !kept.includes(`s${id}`))) {
       const rest = core.filter((id) => id !== spare);
       if (open.every((list) => list.hasQuorum((id) => rest.includes(id)))) core = rest;
     }
     return core.map((id) => `s${id}`);
+  }
+
+  /**
+   * Whether one of these servers has logged a list that may still count, and of which they are no quorum. A request that
+   * was on its way when they were drawn can bring one. They can't know that the others have not committed it.
+   */
+  needsOthers(core: readonly string[]): boolean {
+    const open = new Set(this.#openLists.map(({ version }) => version));
+    return this.#logged.some(
+      ({ name, list }) =>
+        core.includes(name) && open.has(list.version) && !list.hasQuorum((id) => core.includes(`s${id}`)),
+    );
+  }
+
+  get #openLists(): readonly Ensemble[] {
+    const { lists, current } = this.checker;
+    return [...lists.slice(-2), ...this.#proposed.filter(({ version }) => version > current.version)];
   }
 
   checkEnd(ensemble: SimulatedEnsemble): void {

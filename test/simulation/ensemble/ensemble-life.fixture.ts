@@ -233,7 +233,7 @@ class EnsembleLife {
       const core = this.#changes?.drawCore() ?? this.#drawCore();
       faults.healSome(core);
       this.#seen.mark('healed among a majority only');
-      await (this.#changes ? this.#awaitLeader(core) : this.#settle(core));
+      await (this.#changes ? this.#awaitLeader(core, this.#changes, faults) : this.#settle(core));
     }
     faults.heal();
     await this.#settle(this.#ensemble.members);
@@ -296,12 +296,21 @@ class EnsembleLife {
     return [...quorum, ...shuffled.filter((name) => !voters.includes(name) && this.#random.next() < 0.5)];
   }
 
-  /** After changes, a server in the core may know only servers outside it. So only a leader is required. */
-  async #awaitLeader(core: readonly string[]): Promise<void> {
+  /**
+   * After changes, a server in the core may know only servers outside it. So only a leader is required. If a late change
+   * needs further servers, just those are healed too, and the same is required again.
+   */
+  async #awaitLeader(core: readonly string[], changes: MembershipChanges, faults: Faults): Promise<void> {
     const until = this.world.nowMs + this.#healedWithinMs;
     do {
-      if (this.world.nowMs >= until)
-        throw new Error(`LIVENESS: no leader ${this.#healedWithinMs} ms after ${core} were healed`);
+      if (this.world.nowMs >= until) {
+        if (!changes.needsOthers(core))
+          throw new Error(`LIVENESS: no leader ${this.#healedWithinMs} ms after ${core} were healed`);
+        const wider = changes.drawCore(core);
+        faults.healSome(wider);
+        this.#seen.mark('healed more servers for a late change');
+        return await this.#awaitLeader(wider, changes, faults);
+      }
       await this.world.runFor(2 * this.#limits.syncLimit * TICK_MS);
     } while (!this.#ensemble.running.some(({ name, role }) => role === 'leader' && core.includes(name)));
   }
