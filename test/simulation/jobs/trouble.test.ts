@@ -153,6 +153,12 @@ function die(run: ClientWorld, client: CuratorFramework): Promise<never> {
   return forever();
 }
 
+/** A new worker first waits half a second for a witness of an outage. */
+async function untilRecovered(run: ClientWorld): Promise<void> {
+  const [claim = ''] = run.childrenAt('/jobs/running');
+  await run.runUntil(() => !run.childrenAt('/jobs/running').includes(claim), 600);
+}
+
 /** Runs a service in one process after the other, each until it dies or for a minute. Resolves to the deaths. */
 async function serve(run: ClientWorld, service: (client: CuratorFramework) => unknown, livesMax = 30): Promise<number> {
   const clients = await moreClients(run, livesMax);
@@ -216,6 +222,7 @@ describe('crashes', { tags: ['long'] }, () => {
     await run.runFor(100);
     let starts = 0;
     jobs.work(({ data }) => ++starts && data === endless && forever());
+    await untilRecovered(run);
     await run.runFor(100);
     await run.perform(async () => (await beside.add('quick')).result({ timeoutMs: 2_000 }));
     await run.runFor(500);
@@ -233,6 +240,7 @@ describe('crashes', { tags: ['long'] }, () => {
     await run.perform(() => beside.add('neighbour'));
     await run.runFor(100);
     const stop = jobs.work(handler);
+    await untilRecovered(run);
     await run.runFor(100);
     await run.perform(() => beside.add('next'));
     await run.runFor(100);
@@ -296,6 +304,44 @@ describe('crashes', { tags: ['long'] }, () => {
     others.work(() => undefined);
     await run.runFor(20_000);
     expect(await info('a')).toMatchObject({ state: 'done', crashes: 0 });
+  });
+
+  it.each([0, 10])('are not counted by a new worker that is there before the witness, %i ms away', async (delayMs) => {
+    const { run, jobs, others, info } = await withJobs();
+    await run.performElsewhere(() => others.add('a', { id: 'a' }));
+    let starts = 0;
+    jobs.work(({ signal }) => ++starts > 1 || new Promise((resolve) => signal.addEventListener('abort', resolve)));
+    await run.runFor(500);
+    // The server still hears the witness, so it keeps the session as it does over a restart. The witness closes it on its return.
+    const { sessionId } = run.client;
+    const { network } = run.world;
+    network.block('s1', 'c1');
+    await run.runUntil(() => run.states.includes('LOST'), 10_000);
+    others.work(() => undefined);
+    await run.runFor(100);
+    expect(run.hasSession(sessionId)).toBe(true);
+    network.shape('s1', 'c1', { delayMs: [delayMs, delayMs] });
+    network.unblock('s1', 'c1');
+    await run.runFor(10_000);
+    expect(await info('a')).toMatchObject({ state: 'done', crashes: 0 });
+  });
+
+  it('are counted at once by a worker that has been connected since the job began', async () => {
+    const { run, jobs, others, info } = await withJobs();
+    await run.performElsewhere(() => others.add('busy'));
+    jobs.work(forever);
+    await run.runFor(100);
+    await run.performElsewhere(() => others.add('a', { id: 'a' }));
+    const [client] = await moreClients(run, 1);
+    const process = run.world.running('more0');
+    if (client === undefined || process === undefined) throw new Error('no client');
+    const { sessionId } = client;
+    newJobs(client).jobs.work(forever);
+    await run.runFor(500);
+    run.world.kill(process);
+    await run.runUntil(() => !run.hasSession(sessionId), 20_000);
+    await run.runFor(100);
+    expect(await info('a')).toMatchObject({ state: 'waiting', crashes: 1 });
   });
 
   it('are not counted for outages of the servers', async () => {

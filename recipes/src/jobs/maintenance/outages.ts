@@ -12,17 +12,21 @@ const byConnection = new WeakMap<object, Outages>();
 export class Outages {
   /** By the monotonic clock. */
   endedAt = Number.NEGATIVE_INFINITY;
+  /** By the monotonic clock. It may have missed an outage before that. */
+  connectedAt: number;
   /** Present during an outage: from when on it is long. */
   #longAt: number | undefined;
 
   /** It listens for as long as the client lives: the outage that matters is the one between two workers. */
   private constructor(client: CuratorFramework) {
     const { clock } = client;
+    this.connectedAt = clock.now();
     client.on('state', (state) => {
       const now = clock.now();
       if (canWrite(client)) {
         if (now >= (this.#longAt ?? Number.POSITIVE_INFINITY)) this.endedAt = now;
         this.#longAt = undefined;
+        this.connectedAt = now;
       } else if (this.#longAt === undefined) {
         // A process that has blocked its event loop learns of the loss only when its session may be over already.
         const wasAwake = state !== 'LOST' && now < client.leaseEnd;
