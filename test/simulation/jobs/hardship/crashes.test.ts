@@ -21,6 +21,7 @@ const REVIVAL_MS = 500;
 const OUTAGE_MS = 6_000;
 const OUTAGE_EVERY_MS = 9_000;
 const OUTAGES = 3;
+const SERVER_WAS_AWAY = 'the server was away';
 
 /** A claim, from its take until its worker's znode is gone. */
 interface Taken {
@@ -28,6 +29,15 @@ interface Taken {
   readonly at: number;
   /** The server went away while the process was well. */
   metOutage: boolean;
+}
+
+/** A claim that was lost to an outage, until a worker tells of that outage or recovers the job. */
+interface Untold {
+  readonly id: string;
+  readonly folder: string;
+  readonly name: string;
+  readonly witness: Actor;
+  readonly lostAt: number;
 }
 
 class Crashes {
@@ -42,6 +52,7 @@ class Crashes {
   readonly #taken = new Map<string, Taken | 'lost'>();
   /** By the job's id: why its last crash was not its own. */
   readonly #alibis = new Map<string, string | undefined>();
+  readonly #untold = new Set<Untold>();
   /** The attempts whose signals have fired. To ask the signal of a dead process would fire it. */
   readonly #aborted = new WeakSet<Job<Task>>();
   readonly #buried = new Set<Actor>();
@@ -153,14 +164,39 @@ class Crashes {
         const actor = [...run.actors, ...this.#buried].find(({ client }) => client.sessionId === tree.owner(znode));
         if (actor !== undefined) this.#taken.set(claim, { actor, at: run.world.nowMs, metOutage: false });
       } else if (znode === undefined && taken !== 'lost') {
-        this.#alibis.set(id, taken && this.#alibiOf(id, taken));
+        const alibi = taken && this.#alibiOf(id, taken);
+        this.#alibis.set(id, alibi);
+        if (taken !== undefined && alibi === SERVER_WAS_AWAY)
+          this.#untold.add({ id, folder: `${path}/running`, name, witness: taken.actor, lostAt: run.world.nowMs });
         this.#taken.set(claim, 'lost');
       }
     }
+    this.#followWitnesses();
     for (const { id, value } of checker.stored) {
       const alibi = this.#alibis.get(id);
       if (alibi !== undefined && checker.fates.get(value) === 'failed')
         run.violation(`J-BLAME: ${value} has failed for crashes, but ${alibi}`);
+    }
+  }
+
+  /**
+   * A witness closes its former session first, and tells of the outage in its next one. If a fault stops it in between,
+   * the others see just what a job leaves that has blocked its process, and that is a crash.
+   */
+  #followWitnesses(): void {
+    const { run } = this;
+    const { tree } = run.server.database;
+    for (const untold of this.#untold) {
+      const { id, folder, name, witness, lostAt } = untold;
+      const [running, claim] = [tree.find(folder), tree.find(`${folder}/${name}`)];
+      if (running === undefined) continue;
+      const isTold = claim !== undefined && tree.mzxid(running) > tree.czxid(claim);
+      const isStopped = witness.undisturbedMs < run.world.nowMs - lostAt;
+      if (isStopped && !isTold) {
+        this.#alibis.delete(id);
+        run.mark('a witness was stopped before it could tell');
+      }
+      if (isTold || isStopped || claim === undefined) this.#untold.delete(untold);
     }
   }
 
@@ -173,7 +209,7 @@ class Crashes {
     if (other !== undefined) this.run.mark('crashed in company');
     else if (metOutage && wasWell) this.run.mark('lost to an outage');
     else return undefined;
-    return other === undefined ? 'the server was away' : `${other.job.data.value} ran beside it`;
+    return other === undefined ? SERVER_WAS_AWAY : `${other.job.data.value} ran beside it`;
   }
 }
 
