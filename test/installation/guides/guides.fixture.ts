@@ -73,6 +73,8 @@ export async function saveAndCheck(programs: readonly GuideProgram[]): Promise<v
     ...TUTORIAL_OPTIONS,
     noUncheckedIndexedAccess: true,
     exactOptionalPropertyTypes: true,
+    // Piscina's declarations fail under that option. `compilers.test.ts` checks ours.
+    skipLibCheck: true,
     noUnusedLocals: true,
     verbatimModuleSyntax: true,
     noEmit: true,
