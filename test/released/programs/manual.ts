@@ -55,8 +55,13 @@ export const compile = (cwd: string): Promise<string> => run(join(root, 'node_mo
 /** Compiles the manual into `manual/dist`, and the examples into `examples/dist`, with today's package. */
 export async function compilePrograms(project: string): Promise<void> {
   const { programs, fragments } = codeOf(project);
-  // The part `short` has no frameworks, so all that comes from them is `any`.
-  const forFrameworks = { noImplicitAny: false, experimentalDecorators: true, emitDecoratorMetadata: true };
+  // The part `short` has no frameworks, so all that comes from them is `any`, and declarations can't be checked.
+  const forFrameworks = {
+    skipLibCheck: true,
+    noImplicitAny: false,
+    experimentalDecorators: true,
+    emitDecoratorMetadata: true,
+  };
   const manual = await write(join(project, 'manual'), {
     'tsconfig.json': { compilerOptions: { ...TUTORIAL_OPTIONS, ...forFrameworks, outDir: 'dist' } },
     'frameworks.d.ts': ['express', 'piscina', '@nestjs/*', '@prometheus-io/client']
