@@ -153,7 +153,7 @@ function die(run: ClientWorld, client: CuratorFramework): Promise<never> {
   return forever();
 }
 
-/** A new worker first waits half a second for a witness of an outage. */
+/** Before a job's last crash, a new worker waits half a second for a witness of an outage. */
 async function untilRecovered(run: ClientWorld): Promise<void> {
   const [claim = ''] = run.childrenAt('/jobs/running');
   await run.runUntil(() => !run.childrenAt('/jobs/running').includes(claim), 600);
@@ -306,7 +306,7 @@ describe('crashes', { tags: ['long'] }, () => {
     expect(await info('a')).toMatchObject({ state: 'done', crashes: 0 });
   });
 
-  it.each([0, 10])('are not counted by a new worker that is there before the witness, %i ms away', async (delayMs) => {
+  it.each([0, 10])('fail no job for a new worker that is there before the witness, %i ms away', async (delayMs) => {
     const { run, jobs, others, info } = await withJobs();
     await run.performElsewhere(() => others.add('a', { id: 'a' }));
     let starts = 0;
@@ -317,7 +317,7 @@ describe('crashes', { tags: ['long'] }, () => {
     const { network } = run.world;
     network.block('s1', 'c1');
     await run.runUntil(() => run.states.includes('LOST'), 10_000);
-    others.work(() => undefined);
+    others.work(() => undefined, { maxCrashes: 1 });
     await run.runFor(100);
     expect(run.hasSession(sessionId)).toBe(true);
     network.shape('s1', 'c1', { delayMs: [delayMs, delayMs] });
@@ -326,10 +326,22 @@ describe('crashes', { tags: ['long'] }, () => {
     expect(await info('a')).toMatchObject({ state: 'done', crashes: 0 });
   });
 
+  it('are counted at once by a new worker if the job has some left', async () => {
+    const { run, jobs, others, info } = await withJobs();
+    await run.performElsewhere(() => others.add('a', { id: 'a' }));
+    const [client] = await moreClients(run, 1);
+    names.set(client, 'more0');
+    newJobs(client).jobs.work(() => die(run, client));
+    await run.runFor(20_000);
+    jobs.work(() => undefined);
+    await run.runFor(200);
+    expect(await info('a')).toMatchObject({ state: 'done', crashes: 1 });
+  });
+
   it('are counted at once by a worker that has been connected since the job began', async () => {
     const { run, jobs, others, info } = await withJobs();
     await run.performElsewhere(() => others.add('busy'));
-    jobs.work(forever);
+    jobs.work(forever, { maxCrashes: 1 });
     await run.runFor(100);
     await run.performElsewhere(() => others.add('a', { id: 'a' }));
     const [client] = await moreClients(run, 1);
