@@ -60,7 +60,9 @@ export function onStopSignal({ stop, onCutOff }: StopListener): () => void {
     announceKill();
     process.kill(process.pid, fatal);
     // Linux ignores that signal for the first process of a container.
-    if (process.pid === 1) setTimeout(process.exit, ECHO_MS, 128 + constants.signals[fatal]).unref();
+    if (process.pid !== 1) return;
+    process.exitCode = 128 + constants.signals[fatal];
+    setTimeout(() => process.exit(), ECHO_MS).unref();
   };
   const stopListening = (): void => {
     process.off('removeListener', onRemoved);
