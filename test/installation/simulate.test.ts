@@ -36,9 +36,11 @@ it('the page and the example have three tests of at most 20 lines, and a bug for
 it.for(['typescript7', 'typescript50'])('the page compiles with %s', async (compiler) => {
   const folder = inject('folder');
   const withRunner = (text) => `import { test } from 'node:test';\n${text}`;
+  // TypeScript 5.0 lacks `Disposable`, which Node's declarations use too.
+  const skipLibCheck = compiler === 'typescript50';
   const cwd = await write(join(folder, `simulate-${compiler}`), {
     'package.json': { type: 'module' },
-    'tsconfig.json': { compilerOptions: { ...TUTORIAL_OPTIONS, noEmit: true }, include: ['*.ts'] },
+    'tsconfig.json': { compilerOptions: { ...TUTORIAL_OPTIONS, skipLibCheck, noEmit: true }, include: ['*.ts'] },
     'billing.ts': withRunner(right.billing),
     'others.ts': withRunner(right.others),
     'wrong-billing.ts': withRunner(wrong.billing),

@@ -72,7 +72,8 @@ it('compiles', async () => {
   const folder = inject('folder');
   const cwd = await write(join(folder, 'testing-page'), {
     'package.json': { type: 'module' },
-    'tsconfig.json': { compilerOptions: { ...TUTORIAL_OPTIONS, noEmit: true }, include: ['*.ts'] },
+    // The declarations of vitest and chai contradict each other.
+    'tsconfig.json': { compilerOptions: { ...TUTORIAL_OPTIONS, skipLibCheck: true, noEmit: true }, include: ['*.ts'] },
     ...Object.fromEntries(blocks.map((block, index) => [`block-${index}.ts`, block])),
     'tests.ts': code,
   });
