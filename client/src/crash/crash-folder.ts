@@ -152,6 +152,9 @@ export class CrashFolder implements SessionSign {
     if (!isMainThread()) throw new Error('it needs the main thread');
     const signs = new Signs(this.#options.path, this.#options.servers());
     this.#signs?.close();
+    // Only a new connection tells the others of a new sign.
+    for (const connection of this.#followed.values()) connection.destroy();
+    this.#followed.clear();
     this.#signs = signs;
     this.#checkLater(signs, session);
     const listener = createServer((follower) => {

@@ -76,11 +76,13 @@ describe.skipIf(lacksLinux())('a session', () => {
     ['folder was deleted', (_: string, folder: string) => fs.rmSync(folder, { recursive: true })],
     ['folder was moved', (_: string, folder: string) => fs.renameSync(folder, `${folder}-aside`)],
   ])('shows a new sign if its %s, and its neighbour closes it after a kill', async (_, lose) => {
-    const { hold, signs, folder, holders } = await startMachine();
+    const { hold, visit, signs, folder, holders } = await startMachine();
     const holder = await hold('a');
     const [sign = ''] = signs();
     const neighbour = await hold('b');
     lose(sign, folder);
+    // A newcomer makes the neighbour look, and so forget a sign that is gone.
+    await (await visit()).client.close();
     await expect.poll(() => signs().filter((each) => !each.endsWith('.new')), { timeout: 30_000 }).toHaveLength(2);
     expect(await holders()).toEqual(['a', 'b']);
     await holder.kill();
