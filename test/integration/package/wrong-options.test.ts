@@ -5,6 +5,7 @@
  */
 // biome-ignore-all lint/suspicious/noExplicitAny: these are the calls that types forbid
 // @module-tag long
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -149,6 +150,20 @@ async function takeJob() {
   return (await queue.consume()[Symbol.asyncIterator]().next()).value;
 }
 
+async function takeBatchJob() {
+  const queue = newJobQueue();
+  await queue.add('a');
+  const { promise, resolve } = Promise.withResolvers();
+  queue.workInBatches(
+    async ([job], { signal }) => {
+      resolve(job);
+      await once(signal, 'abort');
+    },
+    { size: 1 },
+  );
+  return await promise;
+}
+
 /** Objects that no constructor with options makes. */
 const INSTANCES: Record<string, () => unknown> = {
   CuratorFramework: () => client,
@@ -179,12 +194,14 @@ const INSTANCES: Record<string, () => unknown> = {
   ShardsHandle: newShards,
   LeaderHandle: () => recipes.lead(client, newPath(), nothing),
   ConsumerHandle: () => newJobQueue().work(nothing),
+  WorkerHandle: () => newJobQueue().work(nothing),
   JobQueue: newJobQueue,
   AddedJob: () => newJobQueue().add('a'),
   Job: takeJob,
   ActiveJob: takeJob,
   ResumableJob: takeJob,
   HeldJob: takeJob,
+  BatchJob: takeBatchJob,
   CertificateAuthority: () => testing.createCertificateAuthority(),
   TestingServer: () => testing.TestingServer.start(),
   TestingCluster: () => testing.TestingCluster.start(1),

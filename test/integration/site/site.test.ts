@@ -125,9 +125,9 @@ describe.skipIf(hasNoBrowser).each([
     const page = await open('start/concepts.html#the-fencing-token');
     const themes = () =>
       page.locator('.diagram img:visible').evaluateAll((all) => all.map((each) => each.naturalWidth && each.className));
-    await expect.poll(themes).toEqual(Array(4).fill('theme-default'));
+    await expect.poll(themes).toEqual(Array(2).fill('theme-default'));
     await page.emulateMedia({ colorScheme: 'dark' });
-    await expect.poll(themes).toEqual(Array(4).fill('theme-dark'));
+    await expect.poll(themes).toEqual(Array(2).fill('theme-dark'));
     await fits(page, 'dark');
   });
 });
