@@ -2,6 +2,6 @@ apiVersion: v2
 name: curator-ts
 description: An ensemble of curator-ts's ZooKeeper server
 type: application
-version: 0.6.0
-appVersion: 0.6.0
+version: 0.7.0
+appVersion: 0.7.0
 kubeVersion: ">=1.25.0-0"
