@@ -58,12 +58,12 @@ export interface Closing {
   readonly onClosed: () => void;
 }
 
+const UNANSWERED = 'closed by the server before it answered (it serves no clients now';
+
 /** A server does not say why it closes a connection. The likely reason depends on the phase. */
 export const CLOSED_BY_SERVER: { readonly [kind in Phase['kind']]?: string } = {
-  closingFormer:
-    'closed by the server before it answered (it serves no clients now, or refuses more than maxClientCnxns)',
+  closingFormer: `${UNANSWERED}, or refuses more than maxClientCnxns)`,
   authenticating:
     'closed by the server during the SASL exchange (servers before 3.5.9 reject credentials this way, and ClickHouse Keeper has no SASL)',
-  handshake:
-    'closed by the server before it answered (it serves no clients now, refuses more than maxClientCnxns, or is behind)',
+  handshake: `${UNANSWERED}, refuses more than maxClientCnxns, or is behind)`,
 };

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
 import { closeOnSignals, connect } from 'zookeeper-client-ts';
-import { LeaderLatch } from 'zookeeper-recipes-ts';
+import { JobQueue, LeaderLatch } from 'zookeeper-recipes-ts';
 import { simulate } from 'zookeeper-simulator-ts';
 import { failureOf, outputOf } from './one-process.fixture.ts';
 
@@ -268,3 +268,19 @@ describe('a service', () => {
     expect(() => kept.world.ensemble(1)).toThrow('this run has ended');
   });
 });
+
+it('a worker whose servers have all gone silent ends well before Kubernetes would kill it', () =>
+  once(async (world) => {
+    const hosts = await world.ensemble(3);
+    const worker = world.process('worker', async () => {
+      const client = await connect(hosts);
+      const jobs = new JobQueue(client, '/jobs', { partitions: 4 });
+      await jobs.add('a');
+      jobs.work(() => sleep(1_500));
+      closeOnSignals(client);
+    });
+    await sleep(1_000);
+    void worker.cutOff(Infinity);
+    void worker.sigterm(Infinity);
+    await world.eventually('it ends', () => worker.state === 'down', 28_000);
+  }));
