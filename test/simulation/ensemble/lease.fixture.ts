@@ -85,6 +85,8 @@ export class LeaseRun {
   readonly #ensemble: MixedEnsemble;
   readonly #tickMs: number;
   readonly #timeoutMs: number;
+  /** The longest delay of a message. */
+  readonly #delayMs: number;
   readonly #policy: ConnectionStateErrorPolicy;
   /** Whether the servers promise no leases, so that the clients prove theirs. */
   readonly #isProven: boolean;
@@ -110,7 +112,8 @@ export class LeaseRun {
     this.#isProven = policy === 'proven' || (options.programOf !== undefined && !options.isHarmful);
     this.#policy = policy === 'proven' ? this.#pick(['lease', drawn]) : (policy ?? drawn);
     this.#version = options.version ?? VERSIONS[seed % VERSIONS.length] ?? 'unknown';
-    this.#world = new World({ seed, network: { chop: 'whole', delayMs: [0.1, this.#pick([2, 20])] } });
+    this.#delayMs = this.#pick([2, 20]);
+    this.#world = new World({ seed, network: { chop: 'whole', delayMs: [0.1, this.#delayMs] } });
     this.#harm = new Harm(this.#world, (what) => this.#mark(what));
     const size = options.hasObserverMaster
       ? { voters: 3, observers: 1 }
@@ -350,7 +353,9 @@ export class LeaseRun {
     const isPromised = this.#options.programOf === undefined;
     const isCutOff = () => !this.#hasQuorumAt(servers);
     const terms = { policy: this.#policy, isProven: this.#isProven, isPromised };
-    const party = this.#harm.join({ process, tap, ...terms, isCutOff, drift: 0.05 });
+    // Through an observer and its follower, the leader is three hops away.
+    const roundTripMs = this.#options.hasObserverMaster ? 6 * this.#delayMs : 0;
+    const party = this.#harm.join({ process, tap, ...terms, isCutOff, roundTripMs, drift: 0.05 });
     const client = CuratorFramework.builder()
       .connectString(servers.map((server) => `${server}:2181`).join())
       .sessionTimeoutMs(timeoutMs)

@@ -12,6 +12,8 @@ export interface PartyOptions {
   readonly policy: ConnectionStateErrorPolicy;
   /** Whether it proves its lease, because its servers keep none. False by default. */
   readonly isProven?: boolean;
+  /** The longest round trip to the leader without a fault, if it is a sizeable part of the session timeout. */
+  readonly roundTripMs?: number;
   /** Whether all members of its ensemble keep leases. True by default. */
   readonly isPromised?: boolean;
   /** Whether a fault keeps it from every server with a quorum at this moment. Its own freezes count without this. */
@@ -24,6 +26,8 @@ export interface PartyOptions {
 const GRACE_SHARES = { standard: 0, lease: 2 / 3, session: 1 } as const;
 /** A proven lease may be a quarter of the timeout old without any fault, and needs three more answers to move on. */
 const PROOF_HINDRANCE_SHARE = 1 / 4;
+/** However eagerly a client asks, its proof can be as old as this part of the timeout and five round trips (decision 21). */
+const PROOF_MARGIN_SHARE = 1 / 10;
 /** The client rounds its timeouts to milliseconds. */
 const ROUNDING_MS = 2;
 
@@ -33,6 +37,7 @@ export class Party {
   readonly #graceShare: number;
   readonly #isProven: boolean;
   readonly #drift: number;
+  readonly #roundTripMs: number;
   readonly #isCutOff: () => boolean;
   /** When it had no quorum within reach, or was frozen. In order, without overlaps. */
   readonly #hindrances: { readonly from: number; until: number }[] = [];
@@ -51,6 +56,7 @@ export class Party {
     this.#isCutOff = isCutOff;
     this.#isProven = isProven;
     this.#drift = drift;
+    this.#roundTripMs = options.roundTripMs ?? 0;
   }
 
   get name(): string {
@@ -117,10 +123,11 @@ export class Party {
     const { isConnected, answeredAt, contactAt, sessionTimeoutMs } = this.#tap;
     if (this.process.state === 'dead' || (this.#graceShare === 0 && !isConnected)) return true;
     // Answers alone prove nothing.
-    if (this.#isProven)
-      return (
-        this.#hinderedMsSince(this.now - sessionTimeoutMs) > PROOF_HINDRANCE_SHARE * sessionTimeoutMs + ROUNDING_MS
-      );
+    if (this.#isProven) {
+      const leftMs = (GRACE_SHARES.lease - PROOF_MARGIN_SHARE) * sessionTimeoutMs - 5 * this.#roundTripMs;
+      const bearableMs = Math.max(Math.min(PROOF_HINDRANCE_SHARE * sessionTimeoutMs, leftMs), 0);
+      return this.#hinderedMsSince(this.now - sessionTimeoutMs) > bearableMs + ROUNDING_MS;
+    }
     const silentMs = this.now - answeredAt;
     // After a handshake, the grace still runs until the first answer has brought the server's promise.
     const isPromised = isConnected && answeredAt >= contactAt;
