@@ -103,7 +103,7 @@ describe('a job with inputs', () => {
   });
 
   it('can be a follow-up, which waits for earlier ones of any queue and for the job itself', async () => {
-    const { run, jobs, serve, add, inRun, finish, inputsOf } = await withGraph();
+    const { run, jobs, serve, add, inRun, finish, inputsOf, soon } = await withGraph();
     const { jobs: pages } = newJobs(run.client, {}, '/pages');
     pages.work(({ data }) => `page ${data}`);
     await serve();
@@ -113,6 +113,8 @@ describe('a job with inputs', () => {
       job.followUp(jobs, 'hold', { id: 'last', after: [job, ...ids] });
     });
     await finish('plan');
+    // This first `after` changes the layout of both queues. Its commit collides with that, and pauses once.
+    await soon();
     expect(await inputsOf('last')).toEqual(['finished', 'page 1', 'page 2']);
   });
 
