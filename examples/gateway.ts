@@ -81,8 +81,7 @@ async function askPrice({ signal }: Ownership): Promise<number> {
 async function takeOrder() {
   const price = await calls.using(askPrice, { timeoutMs });
   const hasDiscount = flags.getCurrentData('/shop/flags/discount') !== undefined;
-  const { succeeded, preValue } = await ownNumbers.next();
-  if (!succeeded) throw new Error('all want numbers at the same time');
+  const { preValue } = await ownNumbers.next();
   return { number: String(preValue), price: hasDiscount ? price * 0.9 : price, currency: settings.getValue().currency };
 }
 
