@@ -62,6 +62,8 @@ export function onStopSignal({ stop, onCutOff }: StopListener): () => void {
     // Linux ignores that signal for the first process of a container.
     if (process.pid !== 1) return;
     process.exitCode = 128 + constants.signals[fatal];
+    // A library that waits for that signal gets a moment.
+    if (process.listenerCount(fatal) === 0) process.exit();
     setTimeout(() => process.exit(), ECHO_MS).unref();
   };
   const stopListening = (): void => {

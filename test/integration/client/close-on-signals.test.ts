@@ -63,7 +63,8 @@ describe('closeOnSignals', () => {
   it.skipIf(isSkipped('process 1', [], whyNoContainer))(
     'ends the first process of a container, which Linux shields from its own signal',
     async () => {
-      const code = program("closeOnSignals(client); process.kill(process.pid, 'SIGTERM');");
+      const poll = "setInterval(() => client.getData('/alive'), 400);";
+      const code = program(`${poll} closeOnSignals(client); process.kill(process.pid, 'SIGTERM');`);
       const words = ['--pid', '--fork', '--kill-child', process.execPath, '--input-type=module', '-e', code];
       const child = spawn('unshare', words, {
         env: { ...process.env, CONNECT: server.connectString },
