@@ -264,11 +264,10 @@ describe('using', () => {
   // Guards against CURATOR-206, 465: the holder is not notified when it loses the lock.
   it('an acquire by its owner is refused at once after the lock was lost, for it would wait for itself', async () => {
     const { client, mutex } = newMutex();
-    await mutex.using(async (held) => {
-      client.enter('SUSPENDED');
-      client.reconnect();
-      await expect(mutex.acquire({ owner: held })).rejects.toBe(held.signal.reason);
-    });
+    await using held = await mutex.acquire();
+    client.enter('SUSPENDED');
+    client.reconnect();
+    await expect(mutex.acquire({ owner: held })).rejects.toBe(held.signal.reason);
   });
 
   it('releases when the work throws, and rejects with that', async () => {

@@ -177,10 +177,11 @@ export class FairLock extends Listenable<LockEvents> implements InterProcessLock
   }
 
   /**
-   * Acquires, runs `work`, and releases; settles as `work` does. If the lock is lost, `held.signal` fires, and `work`
+   * Acquires, runs `work`, releases, and gives its result. If the lock is lost, `held.signal` fires, and `work`
    * goes on until it returns. An Observable that it returns runs under the lock until that signal, and gives its last
    * value. To re-enter the lock inside `work`, pass `{ owner: held }`.
-   * @throws InvalidArgumentError if `work` returns a generator; OwnershipLostError as `maxHoldMs` says
+   * @throws InvalidArgumentError if `work` returns a generator; OwnershipLostError if it has read its signal, and
+   *   returns after that has fired
    */
   async using<T>(work: (held: Ownership) => Returned<T>, options: LockAcquireOptions = {}): Promise<T> {
     const held = await this.acquire(options);

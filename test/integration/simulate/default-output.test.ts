@@ -24,16 +24,33 @@ import { untilSignal } from '../../support/recipes/shard-owners.fixture.ts';
 const queueOf = (client) => new DistributedQueue(client, '/r', { serializer: string });
 const throwAtSignal = (held) => untilSignal(held).then(() => held.signal.throwIfAborted());
 const takeLeadership = (_client, held) => untilSignal(held);
+const ifLost = (error) => expect(error.code).toBe('OWNERSHIP_LOST');
 
 /** Everything that a program can hold, and how a line names it. */
 const HOLDERS: [string, (client: CuratorFramework) => unknown, string][] = [
-  ['a request', (client) => lockManager(client, '/r').request('a', untilSignal), 'the lock /r/a'],
-  ['a list of names', (client) => lockManager(client, '/r').request(['a', 'b'], untilSignal), '2 locks (/r/a, /r/b)'],
-  ['a mutex', (client) => new InterProcessMutex(client, '/r').using(untilSignal), 'the lock /r'],
-  ['a reader', (client) => new InterProcessReadWriteLock(client, '/r').readLock.using(untilSignal), 'the lock /r'],
-  ['a lease', (client) => new InterProcessSemaphoreV2(client, '/r', 2).using(untilSignal), 'the lock /r'],
-  ['a semaphore mutex', (client) => new InterProcessSemaphoreMutex(client, '/r').using(untilSignal), 'the lock /r'],
-  ['a multi lock', (client) => new InterProcessMultiLock(client, ['/r']).using(untilSignal), 'the lock /r'],
+  ['a request', (client) => lockManager(client, '/r').request('a', untilSignal).catch(ifLost), 'the lock /r/a'],
+  [
+    'a list of names',
+    (client) => lockManager(client, '/r').request(['a', 'b'], untilSignal).catch(ifLost),
+    '2 locks (/r/a, /r/b)',
+  ],
+  ['a mutex', (client) => new InterProcessMutex(client, '/r').using(untilSignal).catch(ifLost), 'the lock /r'],
+  [
+    'a reader',
+    (client) => new InterProcessReadWriteLock(client, '/r').readLock.using(untilSignal).catch(ifLost),
+    'the lock /r',
+  ],
+  ['a lease', (client) => new InterProcessSemaphoreV2(client, '/r', 2).using(untilSignal).catch(ifLost), 'the lock /r'],
+  [
+    'a semaphore mutex',
+    (client) => new InterProcessSemaphoreMutex(client, '/r').using(untilSignal).catch(ifLost),
+    'the lock /r',
+  ],
+  [
+    'a multi lock',
+    (client) => new InterProcessMultiLock(client, ['/r']).using(untilSignal).catch(ifLost),
+    'the lock /r',
+  ],
   ['lead', (client) => lead(client, '/r', untilSignal), 'the leadership /r'],
   ['a latch', (client) => new LeaderLatch(client, '/r').start(), 'the leadership /r'],
   ['a selector', (client) => new LeaderSelector(client, '/r', { takeLeadership }).start(), 'the leadership /r'],
@@ -110,7 +127,7 @@ describe('a loss', () => {
   it('shares its line with all others of the same cause', async () => {
     const hold = (client) => {
       lead(client, '/leader', untilSignal);
-      for (let name = 0; name < 100; name++) void lockManager(client, '/r').request(`${name}`, untilSignal);
+      for (let name = 0; name < 100; name++) lockManager(client, '/r').request(`${name}`, untilSignal).catch(ifLost);
     };
     expect(withoutOver(await linesOf(hold, (a) => a.freeze(60_000)))).toEqual([
       expect.stringMatching(/^lost the session and .*100 locks \(\/r\/\d+, \/r\/\d+, \/r\/\d+, …\).*: OVER$/),
@@ -128,7 +145,7 @@ describe('a loss', () => {
   it('is printed although the client closes at once, which leaves no listener', async () => {
     const closeAfterwards = async (client) => {
       const before = process.listenerCount('exit');
-      await new InterProcessMutex(client, '/r').using(untilSignal);
+      await new InterProcessMutex(client, '/r').using(untilSignal).catch(ifLost);
       await client.close();
       console.log(process.listenerCount('exit') - before);
     };

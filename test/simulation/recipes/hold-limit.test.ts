@@ -1,4 +1,4 @@
-/** `maxHoldMs` on each kind of lock. */
+/** `maxHoldMs` on each kind of lock, and the result of work that its signal cuts short. */
 import { NEVER } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import {
@@ -88,6 +88,36 @@ describe.each(Object.entries(HOLDERS))('the callback of a %s', (_, hold) => {
   });
 });
 
+const ENDS = {
+  'an outage': (run) => {
+    run.wire.refuses = true;
+    run.wire.breakAll();
+  },
+  'a drain': (run) => void run.client.drain({ timeoutMs: 70_000 }),
+  'a close': (run) => void run.client.close({ timeoutMs: 70_000 }),
+};
+
+describe.each(Object.entries(HOLDERS))('a %s without a limit', (_, hold) => {
+  it.each(Object.entries(ENDS))('gives no result of work that %s has stopped', async (_, end) => {
+    const { run } = await start();
+    const work = (lock) => {
+      run.client.clock.after(100, () => end(run));
+      return untilAborted(lock);
+    };
+    await expect(run.perform(() => hold(run.client, work))).rejects.toMatchObject({ code: 'OWNERSHIP_LOST' });
+  });
+
+  it.each(Object.entries(ENDS))('gives the result of work that ignores its signal in %s', async (_, end) => {
+    const { run, sleep } = await start();
+    const work = async () => {
+      await new InterProcessMutex(run.client, '/inner').using(() => undefined);
+      run.client.clock.after(100, () => end(run));
+      return await sleep(69_000).then(() => 'all');
+    };
+    expect(await run.perform(() => hold(run.client, work))).toBe('all');
+  });
+});
+
 describe.each(Object.entries(LOCKS))('the handle of a %s', (_, make) => {
   it.each(['acquire', 'tryAcquire'])('from %s ends at the limit, and is taken until its release', async (method) => {
     const { run } = await start();
@@ -163,17 +193,6 @@ it('ends a mutex that the holder of a semaphore mutex has entered', async () => 
   const { run } = await start();
   const owner = await run.perform(() => LOCKS['semaphore mutex'](run.client).acquire(LIMIT));
   await expect(run.perform(() => HOLDERS.mutex(run.client, untilAborted, { owner }))).rejects.toMatchObject(TOO_LONG);
-});
-
-it('gives no result of work that an outage has stopped before the limit', async () => {
-  const { run } = await start();
-  const work = (lock) => {
-    run.wire.refuses = true;
-    run.wire.breakAll();
-    return untilAborted(lock);
-  };
-  const request = () => HOLDERS.request(run.client, work, { maxHoldMs: 60_000 });
-  await expect(run.perform(request)).rejects.toMatchObject({ reason: 'SUSPENDED' });
 });
 
 it('gives the result of work that has released its lock itself', async () => {

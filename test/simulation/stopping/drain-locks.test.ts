@@ -13,7 +13,7 @@ import {
   LeaderSelector,
   lockManager,
 } from 'zookeeper-recipes-ts';
-import { aborted, stage } from './drain.fixture.ts';
+import { aborted, ifInterrupted, stage } from './drain.fixture.ts';
 
 const LOCKS = {
   'a mutex': (client, work) => new InterProcessMutex(client, '/w').using(work),
@@ -160,7 +160,7 @@ describe.each(Object.entries(LOCKS))('a drain, with %s,', { tags: ['long'] }, (_
     const { run, sleep, lead, shutDown } = await service();
     lead(async (signal) => {
       await aborted(signal);
-      void withLock(run.client, (held) => aborted(held.signal));
+      withLock(run.client, (held) => aborted(held.signal)).catch(ifInterrupted);
       await sleep(200);
     });
     expect(await shutDown()).toBeLessThan(300);
@@ -241,9 +241,9 @@ describe('a drain, with several locks,', () => {
     let leases = 0;
     await drainCalls(({ request, sleep, client }) => {
       const item = (ms) =>
-        new InterProcessSemaphoreV2(client, '/s', 3).using((held) =>
-          sleep(ms).then(() => (leases += Number(Boolean(held.signal)))),
-        );
+        new InterProcessSemaphoreV2(client, '/s', 3)
+          .using((held) => sleep(ms).then(() => (leases += Number(Boolean(held.signal)))))
+          .catch(ifInterrupted);
       void request('a', () => Promise.all([300, 400, 500, 100, 100, 100].map(item)));
     });
     expect(leases).toBe(6);
@@ -251,7 +251,8 @@ describe('a drain, with several locks,', () => {
 
   it('lets running callbacks take turns at an inner lock whose holders return', async () => {
     const { count } = await drainCalls(({ request, sleep }) => {
-      for (const name of 'abc') void request(name, () => request('inner', ({ signal }) => signal && sleep(400)));
+      for (const name of 'abc')
+        void request(name, () => request('inner', ({ signal }) => signal && sleep(400)).catch(ifInterrupted));
     });
     expect(count).toBe(6);
   });
@@ -282,7 +283,7 @@ it('a drain fails no change of an atomic value that waits for its lock', async (
   const options = { retry: new RetryNTimes(0, 0), promotedToLock: { path: '/lock', timeoutMs: 60_000 } };
   const [ours, theirs] = [run.client, run.other].map((client) => new DistributedAtomicInteger(client, '/n', options));
   await run.perform(() => ours.increment());
-  void new InterProcessMutex(run.client, '/lock').using(({ signal }) => aborted(signal));
+  new InterProcessMutex(run.client, '/lock').using(({ signal }) => aborted(signal)).catch(ifInterrupted);
   void new InterProcessMutex(run.client, '/slow').using(() => sleep(2000));
   await run.runFor(100);
   const changed = ours.increment();
@@ -296,16 +297,17 @@ it('a holder can write under its lock and re-enter it after the signal of a drai
   const { run, drain } = await stage();
   const mutex = new InterProcessMutex(run.client, '/w');
   const write = (held, path) => held.transaction([held.op.create(path)]);
-  const done = mutex.using(async (held) => {
+  const outcomes: string[] = [];
+  const work = async (held) => {
     await aborted(held.signal);
     await write(held, '/saved');
     await mutex.using((again) => write(again, '/saved/again'), { owner: held });
     await run.client.delete(held.path);
-    return await Promise.allSettled([write(held, '/lost')]).then(([first]) =>
-      Promise.allSettled([mutex.acquire({ owner: held })]).then(([second]) => [first.status, second.status]),
-    );
-  });
+    for (const call of [() => write(held, '/lost'), () => mutex.acquire({ owner: held })])
+      outcomes.push((await Promise.allSettled([call()]))[0].status);
+  };
+  mutex.using(work).catch(ifInterrupted);
   await run.runFor(100);
   await drain();
-  expect([await done, run.childrenAt('/saved')]).toEqual([['rejected', 'rejected'], ['again']]);
+  expect([outcomes, run.childrenAt('/saved')]).toEqual([['rejected', 'rejected'], ['again']]);
 });

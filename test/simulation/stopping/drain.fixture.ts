@@ -4,6 +4,11 @@ import { connected } from '../../support/recipes/clients.fixture.ts';
 export const forever = () => new Promise<never>(() => undefined);
 export const aborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEventListener('abort', resolve));
 
+/** Catches the rejection of a lock's call whose callback has returned after the signal of a drain. */
+export function ifInterrupted(error: { readonly reason?: string }): void {
+  if (error.reason !== 'INTERRUPTED') throw error;
+}
+
 export async function stage(options = {}) {
   const warnings: string[] = [];
   const run = await connected({

@@ -10,7 +10,7 @@ import {
   SimpleDistributedQueue,
   schedule,
 } from 'zookeeper-recipes-ts';
-import { aborted, forever, stage } from './drain.fixture.ts';
+import { aborted, forever, ifInterrupted, stage } from './drain.fixture.ts';
 import { JOB, jobsOf, PLACES, queueOf } from './places.fixture.ts';
 
 const FED = Object.entries(PLACES).filter(([, { feed }]) => feed);
@@ -135,7 +135,9 @@ describe('a drain', () => {
       const { run, sleep, now, drain } = await stage();
       await run.perform(() => jobsOf(run.client).add('a'));
       jobsOf(run.client).work(() => sleep(5500));
-      const signalled = withLock(run.client, ({ signal }) => aborted(signal)).then(now);
+      const signalled = withLock(run.client, ({ signal }) => aborted(signal))
+        .catch(ifInterrupted)
+        .then(now);
       await run.runFor(500);
       expect([await drain(), await signalled]).toEqual([5000, 0]);
     });
@@ -174,7 +176,9 @@ describe('a drain', () => {
 
   it('after a stop signal interrupts a callback at once that has run for longer than the deadline', async () => {
     const { run, time } = await stage();
-    void lockManager(run.client, '/locks').request('a', ({ signal }) => aborted(signal));
+    lockManager(run.client, '/locks')
+      .request('a', ({ signal }) => aborted(signal))
+      .catch(ifInterrupted);
     await run.runFor(26_000);
     workloadOf(run.client).stopTaking(undefined);
     expect(await time(() => run.client.close())).toBe(0);
@@ -205,7 +209,8 @@ describe('a drain', () => {
     const { run, sleep, drain } = await stage();
     const locks = lockManager(run.client, '/locks');
     const loops = ['a', 'b', 'c'].map(async (name) => {
-      for (;;) await locks.request(name, ({ signal }) => Promise.race([aborted(signal), sleep(60_000)]));
+      const work = ({ signal }) => Promise.race([aborted(signal), sleep(60_000)]);
+      for (;;) await locks.request(name, work).catch(ifInterrupted);
     });
     const ends = Promise.all(loops.map((loop) => loop.catch(({ code }) => code)));
     await run.runFor(500);
