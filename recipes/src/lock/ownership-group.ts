@@ -33,7 +33,12 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
 
   /** Whether all are held at this moment. */
   isHeld(): boolean {
-    return !this.signal.aborted;
+    return this.#released === undefined && this.parts.every((part) => part.isHeld());
+  }
+
+  /** The parts, for logs. */
+  toJSON(): Record<string, unknown> {
+    return { parts: this.parts };
   }
 
   /** Fires the signal, then releases all parts in reverse order. May be called again. A limit ends only the wait. */

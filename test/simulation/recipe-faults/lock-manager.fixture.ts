@@ -141,10 +141,12 @@ class Program {
     // A program may make a manager for each call.
     const locks = actor.chance(0.2) ? lockManager(actor.client, this.#requests.path) : this.#locks;
     let isAnswered = false;
+    let signal: AbortSignal | undefined;
     try {
       await locks.request(wanted, options, (lock) => {
         isAnswered = true;
         if (lock !== null) {
+          signal = lock.signal;
           if (names.length > 1) this.#run.mark('held as one');
           const hold = this.#requests.granted(request, lock);
           return holdMs ? actor.pause(holdMs).then(() => this.#workAndEnd(hold)) : this.#workAndEnd(hold);
@@ -155,6 +157,8 @@ class Program {
       });
       if (!isAnswered) this.#run.violation(`R-MUTEX: the request of ${actor.name} for ${names} has not called back`);
     } catch (error) {
+      // The callback has read its signal, so a loss takes its result.
+      if (signal?.aborted && error === signal.reason && signal.reason.reason !== 'RELEASED') return;
       if (isAnswered) throw error;
       if (error instanceof AcquireTimeoutError && options.timeoutMs !== undefined) this.#run.mark('timed out');
       else if (error instanceof GaveUp) this.#run.mark('gave up');

@@ -109,7 +109,8 @@ describe.each(Object.entries(HOLDERS))('a %s without a limit', (_, hold) => {
 
   it.each(Object.entries(ENDS))('gives the result of work that ignores its signal in %s', async (_, end) => {
     const { run, sleep } = await start();
-    const work = async () => {
+    const work = async (lock) => {
+      expect([lock.isHeld?.() ?? true, JSON.stringify(lock)]).toEqual([true, expect.stringContaining('token')]);
       await new InterProcessMutex(run.client, '/inner').using(() => undefined);
       run.client.clock.after(100, () => end(run));
       return await sleep(69_000).then(() => 'all');

@@ -89,9 +89,9 @@ describe('a new name', () => {
     const work = async ({ signal }) => {
       await run.client.delete(`/locks/a/${znodes()}`);
       await sleep(50);
-      return signal.reason;
+      expect(signal.aborted).toBe(true);
     };
-    expect(await run.perform(() => locks.request('a', work))).toMatchObject({ reason: 'NODE_DELETED' });
+    await expect(run.perform(() => locks.request('a', work))).rejects.toMatchObject({ reason: 'NODE_DELETED' });
     expect(run.childrenAt('/locks')).toEqual([]);
   });
 });
@@ -292,9 +292,9 @@ describe('a list', () => {
     const work = async ({ signal }) => {
       await run.client.delete(`/locks/b/${run.childrenAt('/locks/b')}`);
       await sleep(50);
-      return signal.reason;
+      expect(signal.aborted).toBe(true);
     };
-    expect(await run.perform(() => locks.request(['a', 'b'], work))).toMatchObject({ reason: 'NODE_DELETED' });
+    await expect(run.perform(() => locks.request(['a', 'b'], work))).rejects.toMatchObject({ reason: 'NODE_DELETED' });
   });
 });
 
