@@ -1,7 +1,10 @@
 /** The life of a simulated process, and its calls of services. */
-import { existsSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describe, expect, it, vi } from 'vitest';
+import { pathToFileURL } from 'node:url';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { closeOnSignals, connect } from 'zookeeper-client-ts';
 import { JobQueue, LeaderLatch } from 'zookeeper-recipes-ts';
 import { simulate } from 'zookeeper-simulator-ts';
@@ -284,3 +287,21 @@ it('a worker whose servers have all gone silent ends well before Kubernetes woul
     void worker.sigterm(Infinity);
     await world.eventually('it ends', () => worker.state === 'down', 28_000);
   }));
+
+it("the stack of a client's error names a program's file alike at each start", async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'stacks-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'reads.mjs');
+  const library = new URL('../../../client/dist/index.js', import.meta.url);
+  writeFileSync(
+    file,
+    `import { connect } from '${library}';
+    await using client = await connect(process.env.CONNECT);
+    try { await client.getData('/missing'); } catch (error) { console.log(JSON.stringify(error.stack)); }`,
+  );
+  await once(async (world) => {
+    const reader = world.process('reader', pathToFileURL(file), { env: { CONNECT: await world.ensemble(1) } });
+    await world.eventually('it prints', () => reader.output.length > 0);
+    expect(reader.output.join()).toMatch(/reads\.mjs:3:/);
+  });
+});
