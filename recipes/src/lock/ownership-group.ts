@@ -18,6 +18,7 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
   readonly #path: string;
   readonly #calls: LimitedCalls | undefined;
   readonly #controller = new AbortController();
+  #signal: AbortSignal | undefined;
   #released: Promise<void> | undefined;
 
   /** For recipes. @param path the recipe's path, for error messages */
@@ -26,8 +27,7 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
     this.#path = path;
     this.parts = parts;
     // Signals are costly, and most holders read none.
-    let signal: AbortSignal | undefined;
-    const get = () => (signal ??= this.#followParts());
+    const get = () => (this.#signal ??= this.#followParts());
     Object.defineProperty(this, 'signal', { get, enumerable: true, configurable: true });
   }
 
@@ -43,7 +43,8 @@ export class OwnershipGroup<Part extends Held = Held> implements Held {
 
   /** Fires the signal, then releases all parts in reverse order. May be called again. A limit ends only the wait. */
   release(options?: CallLimit): Promise<void> {
-    this.#endIfAnyHas();
+    // To ask the parts would count as a read of their signals.
+    if (this.#signal !== undefined) this.#endIfAnyHas();
     this.#end(toEndError(this.#path, 'RELEASED'));
     this.#released ??= releaseAll(this.parts);
     return this.#calls?.close(options, this.#released, 'release') ?? this.#released;

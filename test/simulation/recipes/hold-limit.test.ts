@@ -202,6 +202,17 @@ it('gives the result of work that has released its lock itself', async () => {
   expect(await run.perform(() => HOLDERS.mutex(run.client, work, LIMIT))).toBe(true);
 });
 
+it.each(Object.entries(LOCKS))('the release of a %s in a close is no read of its signal', async (_, make) => {
+  const { run, sleep } = await start();
+  const work = async (held) => {
+    void run.client.close();
+    await sleep(500);
+    await held.release();
+    return 'all';
+  };
+  expect(await run.perform(() => make(run.client).using(work))).toBe('all');
+});
+
 it('lets a close wait for the release of a handle that is past its limit', async () => {
   const { run, sleep } = await start();
   const held = await run.perform(() => LOCKS.mutex(run.client).acquire(LIMIT));
