@@ -188,13 +188,19 @@ export class LivenessMonitor {
       if (code === ErrorCode.OK && (isWrite || request.opCode === OpCode.sync))
         this.#proof.onRoundTrip(answered, isWrite);
     }
+    this.#updateReady();
+  }
+
+  #updateReady(): void {
     if (this.#isReady) return;
     this.#isReady = this.#mayBeReady();
     if (this.#isReady) this.#it.onReady();
   }
 
-  /** Call it after answers, and when a create waits. A timer might have to wait for the program's next long computation. */
+  /** Call it after all bytes, and when a create waits. A timer might have to wait for the program's next long computation. */
   prove(): void {
+    // An event may have taken the last znode. No heartbeat follows then, and so no reply.
+    this.#updateReady();
     if (!this.#isProving()) return;
     this.#heartbeats.prepare();
     this.#sendWhatIsDue(this.#it.clock.now());

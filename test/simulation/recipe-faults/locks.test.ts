@@ -2,7 +2,7 @@
  * Locks and semaphores among programs that are frozen, killed and cut off, over servers that restart: what they promise holds in every
  * seed. SIM_SEEDS and SIM_SEED: see `seeds.fixture.ts`.
  */
-import { describe, it } from 'vitest';
+import { describe, it, onTestFinished } from 'vitest';
 import {
   type AcquireOptions,
   type FairLock,
@@ -15,6 +15,7 @@ import {
 } from 'zookeeper-recipes-ts';
 import { type Life, runLives } from '../../support/simulator/policies.fixture.ts';
 import { type Marks, seeded } from '../../support/simulator/seeds.fixture.ts';
+import { dropLeases } from '../../support/simulator/without-leases.ts';
 import { dueOfReadWriteLock, Holdings, inLine } from './holdings.fixture.ts';
 import { runIfAvailableCrowd, runStartUnderLoad, runTryingCrowd, TRIED_LOCKS } from './lock-crowds.fixture.ts';
 import { asking } from './lock-demand.fixture.ts';
@@ -443,6 +444,11 @@ describe('in every seed of lockManager', seeded(), () => {
 
 it('a free lock may wait while its caller sits out a silent attempt to connect', { tags: ['long'] }, async () => {
   await runLockManager({ seed: 424910572 }, [bursts]);
+});
+
+it('a client is connected again if an event takes its last znode before a proof', { tags: ['long'] }, async () => {
+  onTestFinished(dropLeases());
+  await runLockManager({ seed: 23905701, policy: 'proven' }, [bursts]);
 });
 
 describe('in every seed with many calls in a round trip', seeded(), () => {
